@@ -4,36 +4,40 @@ using System.Reflection.Metadata.Ecma335;
 
 namespace Graft.Profile;
 
-/// <summary>The counts of a method. The runtime writes numbers as differences to the last of their kind.</summary>
+/// <summary>
+/// Decodes a method's instrumentation data. The runtime encodes each value as the difference from the previous value of
+/// the same kind.
+/// </summary>
 internal sealed class Counts(byte[] data)
 {
     private int _at;
 
     internal void CopyTo(InstructionEncoder il, Func<ulong, EntityHandle> type, Func<ulong, EntityHandle> method)
     {
-        // Where in the method, what is counted, how many numbers follow, and a field whose meaning depends on the kind.
-        var head = new long[4];
+        // The schema header: the IL offset, the instrumentation kind, the number of values that follow, and a field
+        // whose meaning depends on the kind.
+        var header = new long[4];
         long number = 0,
             lastType = 0,
             lastMethod = 0;
         while (true)
         {
             long changed = Next();
-            for (int field = 0; field < head.Length; field++)
+            for (int field = 0; field < header.Length; field++)
             {
-                head[field] += (changed & (1 << field)) != 0 ? Next() : 0;
+                header[field] += (changed & (1 << field)) != 0 ? Next() : 0;
             }
 
-            if (head[1] == 0)
+            if (header[1] == 0)
             {
                 return;
             }
 
             Number(il, 0b1111);
-            Array.ForEach(head, each => Number(il, each));
-            for (long left = (head[1] & 0xF) == 0 ? 0 : head[2]; left > 0; left--)
+            Array.ForEach(header, each => Number(il, each));
+            for (long left = (header[1] & 0xF) == 0 ? 0 : header[2]; left > 0; left--)
             {
-                switch (head[1] & 0xF)
+                switch (header[1] & 0xF)
                 {
                     case 3:
                         Handle(il, lastType += Next(), type);
@@ -49,7 +53,9 @@ internal sealed class Counts(byte[] data)
         }
     }
 
-    /// <summary>Small numbers stand for types and methods that the recording doesn't name.</summary>
+    /// <summary>
+    /// Emits a type or method token. A type or method that cannot be resolved is emitted as a small integer.
+    /// </summary>
     private static void Handle(InstructionEncoder il, long id, Func<ulong, EntityHandle> find)
     {
         EntityHandle found = id == 0 ? default : find((ulong)id);

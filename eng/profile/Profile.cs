@@ -6,7 +6,7 @@ using System.Reflection.PortableExecutable;
 
 namespace Graft.Profile;
 
-/// <summary>A profile that is being written.</summary>
+/// <summary>Builds a profile (a .mibc file) from a recording.</summary>
 internal sealed class Profile(Recording recording)
 {
     private const byte ByReference = (byte)SignatureTypeCode.ByReference;
@@ -21,10 +21,12 @@ internal sealed class Profile(Recording recording)
 
     private MetadataBuilder Metadata => _references.Metadata;
 
-    /// <summary>Adds what is known about a method.</summary>
-    /// <param name="id">Its number in the recording.</param>
-    /// <param name="isGeneric">Whether it has to be one with type arguments, or one without.</param>
-    /// <returns>Whether it's in the profile.</returns>
+    /// <summary>Adds a method and any recorded instrumentation data to the profile.</summary>
+    /// <param name="id">The method's ID in the recording.</param>
+    /// <param name="isGeneric">
+    /// True to accept only methods with type arguments, false to accept only methods without.
+    /// </param>
+    /// <returns>Whether the method was added.</returns>
     internal bool TryAdd(ulong id, bool isGeneric)
     {
         if (
@@ -85,7 +87,7 @@ internal sealed class Profile(Recording recording)
 
         Add("AssemblyDictionary", dictionary);
 
-        // The same recording gives the same bytes.
+        // Use a fixed ID, so that the same recording always produces the same file.
         var id = new BlobContentId(new Guid("6d1f8ae6-55a1-4f3b-8a40-6ff0c5f0a001"), 1);
         string file = Path.GetFileName(path);
         Metadata.AddModule(0, Metadata.GetOrAddString(file), Metadata.GetOrAddGuid(id.Guid), default, default);
@@ -176,7 +178,7 @@ internal sealed class Profile(Recording recording)
         return new(handle, [.. assemblies]);
     }
 
-    /// <summary>A type as signatures have it.</summary>
+    /// <summary>Returns a type's signature encoding, or null if the type cannot be encoded.</summary>
     private Found<byte[]>? Type(ulong id)
     {
         if (!recording.Types.TryGetValue(id, out LoadedType? type))
@@ -189,7 +191,9 @@ internal sealed class Profile(Recording recording)
         if (type.IsArray || type.Element is ByReference or (byte)SignatureTypeCode.Pointer)
         {
             return
-                type.Element != (byte)SignatureTypeCode.Array && type.Arguments is [ulong of] && Type(of) is { } element
+                type.Element != (byte)SignatureTypeCode.Array
+                && type.Arguments is [ulong elementId]
+                && Type(elementId) is { } element
                 ? new([type.Element, .. element.Value], element.Assemblies)
                 : null;
         }
@@ -209,7 +213,7 @@ internal sealed class Profile(Recording recording)
                 is 0
                     or > (byte)SignatureTypeCode.Double
                     and not ((byte)SignatureTypeCode.IntPtr or (byte)SignatureTypeCode.UIntPtr)
-            && !_references.IsAnyClass(reference)
+            && !_references.IsCanon(reference)
         )
         {
             assemblies.Add(References.Name(module));

@@ -1,8 +1,8 @@
 using Graft.Profile;
 
-// Makes profiles for the compiler that works ahead of time, from the recording of a node: record.sh makes that.
-// A profile is an assembly whose instructions are the data, as .NET's tool dotnet-pgo writes it. No package has that
-// tool. MibcEmitter.cs and PgoFormat.cs of dotnet/runtime say what the instructions mean.
+// Creates profiles for the ahead-of-time compiler from a trace of a running node, which record.sh records. A profile is
+// an assembly whose IL instructions encode the data, in the format of .NET's dotnet-pgo tool, which is not available as
+// a package. MibcEmitter.cs and PgoFormat.cs in dotnet/runtime define the format.
 
 if (args.Length != 3)
 {

@@ -5,15 +5,15 @@ using Microsoft.Diagnostics.Tracing.Parsers.Clr;
 
 namespace Graft.Profile;
 
-/// <summary>A type as the runtime tells of it. Types and modules have the numbers of this recording.</summary>
+/// <summary>A type as reported by the runtime. Type and module IDs are specific to one recording.</summary>
 internal sealed record LoadedType(ulong Module, int Token, byte Element, bool IsArray, ulong[] Arguments);
 
 internal sealed record LoadedMethod(ulong Type, int Token, ulong[] Arguments);
 
-/// <summary>A reference, and the assemblies that it needs: first the one that defines it.</summary>
+/// <summary>A reference and the assemblies that it requires, starting with the defining assembly.</summary>
 internal sealed record Found<T>(T Value, string[] Assemblies);
 
-/// <summary>What the runtime told while a node worked.</summary>
+/// <summary>The runtime events that were recorded while a node was running.</summary>
 internal sealed class Recording
 {
     private readonly Dictionary<ulong, string> _paths = [];
@@ -25,7 +25,7 @@ internal sealed class Recording
 
     internal List<ulong> Called { get; } = [];
 
-    /// <summary>How often each branch was taken, and which types were met, in the runtime's own encoding.</summary>
+    /// <summary>Each method's branch counts and observed types, in the runtime's own encoding.</summary>
     internal Dictionary<ulong, MemoryStream> Counts { get; } = [];
 
     internal static Recording Read(string path)
@@ -78,7 +78,7 @@ internal sealed class Recording
         return recording;
     }
 
-    /// <summary>The names and signatures in a module, or null if it isn't a file.</summary>
+    /// <summary>Returns a module's metadata, or null if the module has no file.</summary>
     internal MetadataReader? Module(ulong id)
     {
         if (!_modules.TryGetValue(id, out MetadataReader? module))

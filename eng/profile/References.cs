@@ -30,15 +30,17 @@ internal sealed class References
             );
     }
 
-    /// <summary>Whether it's the runtime's name for any class, for which code is shared.</summary>
-    internal bool IsAnyClass(TypeReferenceHandle type) =>
+    /// <summary>
+    /// Returns whether the type is <c>__Canon</c>, which represents any reference type in shared generic code.
+    /// </summary>
+    internal bool IsCanon(TypeReferenceHandle type) =>
         type == Type(Assembly("System.Private.Canon"), "System", "__Canon");
 
-    /// <summary>Keeps what an instruction takes for a type without arguments.</summary>
+    /// <summary>Records the metadata token for the signature of a type without type arguments.</summary>
     internal void Remember(byte[] type, TypeReferenceHandle reference) =>
         _tokens[Convert.ToHexString(type)] = reference;
 
-    /// <summary>What an instruction takes for a type.</summary>
+    /// <summary>Returns the metadata token that IL instructions use for a type signature.</summary>
     internal EntityHandle Token(byte[] type)
     {
         string key = Convert.ToHexString(type);
@@ -71,16 +73,16 @@ internal sealed class References
         return Type(scope, module.GetString(type.Namespace), module.GetString(type.Name));
     }
 
-    private TypeReferenceHandle Type(EntityHandle scope, string space, string name)
+    private TypeReferenceHandle Type(EntityHandle scope, string namespaceName, string name)
     {
-        if (!_types.TryGetValue((scope, space, name), out TypeReferenceHandle handle))
+        if (!_types.TryGetValue((scope, namespaceName, name), out TypeReferenceHandle handle))
         {
             handle = Metadata.AddTypeReference(
                 scope,
-                space.Length == 0 ? default : Metadata.GetOrAddString(space),
+                namespaceName.Length == 0 ? default : Metadata.GetOrAddString(namespaceName),
                 Metadata.GetOrAddString(name)
             );
-            _types.Add((scope, space, name), handle);
+            _types.Add((scope, namespaceName, name), handle);
         }
 
         return handle;

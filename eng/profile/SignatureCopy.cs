@@ -3,7 +3,7 @@ using System.Reflection.Metadata.Ecma335;
 
 namespace Graft.Profile;
 
-/// <summary>Copies a signature out of a module, with the profile's references in the place of the module's.</summary>
+/// <summary>Copies a signature from a module, replacing the module's type references with the profile's.</summary>
 internal ref struct SignatureCopy(MetadataReader module, BlobReader from, BlobBuilder to, References references)
 {
     private BlobReader _from = from;

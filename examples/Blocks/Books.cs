@@ -1,15 +1,16 @@
 using Graft.Coordination;
 using Microsoft.Data.Sqlite;
 
-/// <summary>One line that the books have taken.</summary>
-/// <param name="Account">What it's about.</param>
-/// <param name="Fence">The fencing number that it came with.</param>
-/// <param name="Process">Which process wrote it.</param>
-/// <param name="Text">What it says.</param>
+/// <summary>One line recorded in the books.</summary>
+/// <param name="Account">The account that the line belongs to.</param>
+/// <param name="Fence">The writer's fencing token.</param>
+/// <param name="Process">The ID of the process that wrote the line.</param>
+/// <param name="Text">The text of the line.</param>
 internal sealed record Line(string Account, long Fence, int Process, string Text);
 
 /// <summary>
-/// A database outside of the cluster. It remembers the highest fencing number of each account, and refuses older ones.
+/// A database outside the cluster, which stores the highest fencing token of each account and rejects writes with an
+/// older token.
 /// </summary>
 internal sealed class Books
 {
@@ -28,7 +29,7 @@ internal sealed class Books
         create.ExecuteNonQuery();
     }
 
-    /// <returns>False if somebody with a newer number has written already.</returns>
+    /// <returns>False if the account already has a write with a newer fencing token.</returns>
     internal bool Write(string account, FencingNumber fence, string text)
     {
         using SqliteConnection books = Open();

@@ -2,8 +2,8 @@ using Graft;
 using Microsoft.AspNetCore.Diagnostics;
 
 /// <summary>
-/// Tells a caller what it may conclude: 503, nothing happened, try again; 504, it may have happened, look before you
-/// repeat it.
+/// Maps Graft errors to HTTP status codes. 503 means that nothing was applied and a retry is safe. 504 means that the
+/// outcome is unknown, so check before retrying.
 /// </summary>
 internal sealed class Failures : IExceptionHandler
 {

@@ -1,6 +1,6 @@
 using Graft.Coordination;
 
-/// <summary>The bakery has one oven. It's run by one machine at a time.</summary>
+/// <summary>The bakery's only oven: a singleton service that runs on one node at a time.</summary>
 internal sealed class Oven(Books books) : LeaderService
 {
     protected override async Task ExecuteAsync(LeaderTerm term, CancellationToken ended)

@@ -4,7 +4,7 @@ using Graft.DataProtection;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.Caching.Distributed;
 
-// A bakery with a website on three machines. Its books are in a database that isn't Graft's.
+// A bakery whose website runs on three machines. The books are kept in an external database, outside Graft.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddGraft(builder.Configuration.GetSection("Graft"));
 builder.Services.AddLeaderService<Oven>();
@@ -19,44 +19,46 @@ builder.Services.AddExceptionHandler<Failures>().AddProblemDetails();
 WebApplication app = builder.Build();
 app.UseExceptionHandler();
 
-// Each customer gets a number that nobody else has.
-app.MapPost("/tickets", (IReplicatedDictionary<string, long> tickets, CancellationToken gone) =>
-    tickets.UpdateAsync("last", static last => last + 1, cancellation: gone)
+// A replicated counter gives each customer a unique ticket number.
+app.MapPost("/tickets", (IReplicatedDictionary<string, long> tickets, CancellationToken cancellationToken) =>
+    tickets.UpdateAsync("last", static last => last + 1, cancellation: cancellationToken)
 );
 
-app.MapGet("/tickets", async (IReplicatedDictionary<string, long> tickets, CancellationToken gone) =>
-    (await tickets.GetAsync("last", cancellation: gone))?.Value ?? 0
+app.MapGet("/tickets", async (IReplicatedDictionary<string, long> tickets, CancellationToken cancellationToken) =>
+    (await tickets.GetAsync("last", cancellation: cancellationToken))?.Value ?? 0
 );
 
-// One order at a time for each cake, whichever machine takes it.
+// A distributed lock allows one order at a time for each cake, whichever node receives the order.
 app.MapPost(
     "/cakes/{cake}",
-    async (string cake, string guest, IGraftLocks locks, Books books, CancellationToken gone) =>
+    async (string cake, string guest, IGraftLocks locks, Books books, CancellationToken cancellationToken) =>
     {
-        await using GraftLock held = await locks.AcquireAsync($"cake-{cake}", gone);
+        await using GraftLock held = await locks.AcquireAsync($"cake-{cake}", cancellationToken);
         return books.Write($"cake-{cake}", held.Fence, guest)
             ? Results.Ok(held.Fence.Value)
-            : Results.Conflict("Somebody else has this cake by now.");
+            : Results.Conflict("Another customer has taken over the lock on this cake.");
     }
 );
 
-// A basket is there on all machines, for as long as the cache has room.
-app.MapPost("/baskets/{guest}", (string guest, string bread, IDistributedCache baskets, CancellationToken gone) =>
-    baskets.SetStringAsync(guest, bread, gone)
+// The distributed cache makes a basket available on all nodes, until the basket is evicted.
+app.MapPost(
+    "/baskets/{guest}",
+    (string guest, string bread, IDistributedCache baskets, CancellationToken cancellationToken) =>
+        baskets.SetStringAsync(guest, bread, cancellationToken)
 );
 
-app.MapGet("/baskets/{guest}", (string guest, IDistributedCache baskets, CancellationToken gone) =>
-    baskets.GetStringAsync(guest, gone)
+app.MapGet("/baskets/{guest}", (string guest, IDistributedCache baskets, CancellationToken cancellationToken) =>
+    baskets.GetStringAsync(guest, cancellationToken)
 );
 
-// A price that is set on one machine holds on all.
-app.MapPost("/price", (long cents, IGraftSettings settings, CancellationToken gone) =>
-    settings.SetAsync("Price", $"{cents}", gone)
+// A replicated setting: a price that is set on one node applies on all nodes.
+app.MapPost("/price", (long cents, IGraftSettings settings, CancellationToken cancellationToken) =>
+    settings.SetAsync("Price", $"{cents}", cancellationToken)
 );
 
 app.MapGet("/price", (IConfiguration settings) => settings.GetValue<long>("Price"));
 
-// What one machine has signed, the others can read.
+// The nodes share their Data Protection keys, so any node can read a receipt that another node has protected.
 app.MapPost("/receipts", (string guest, IDataProtectionProvider keys) =>
     keys.CreateProtector("receipt").Protect(guest)
 );
@@ -67,6 +69,8 @@ app.MapGet("/receipts/{receipt}", (string receipt, IDataProtectionProvider keys)
 
 app.MapGet("/books", (Books books) => books.Read());
 
-app.MapGet("/jobs", (IGraftSchedule schedule, CancellationToken gone) => schedule.ListAsync(gone));
+app.MapGet("/jobs", (IGraftSchedule schedule, CancellationToken cancellationToken) =>
+    schedule.ListAsync(cancellationToken)
+);
 
 await app.RunAsync();

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Graft.Coordination;
 
-/// <summary>Counts the till at fixed times, and says so in the books.</summary>
+/// <summary>A scheduled job that counts the till at fixed intervals and records each run in the books.</summary>
 internal sealed class Till(Books books) : IScheduledJob
 {
     public Task RunAsync(ScheduledRun run, CancellationToken ended)

@@ -2,7 +2,8 @@ using System.Text;
 using Graft;
 using Graft.Network;
 
-// ExternalPython <directory> <listen> [<a node to join>]. Lines of the input are commands; those that begin with ? are queries.
+// Usage: ExternalPython <directory> <listen address> [<address of a node to join>]
+// Each line of standard input is a command, or a query if the line starts with "?".
 var options = new NodeOptions
 {
     DataDirectory = args[0],
@@ -23,11 +24,11 @@ while (Console.ReadLine() is { } line)
 {
     try
     {
-        ReadOnlyMemory<byte> answer = line.StartsWith('?')
+        ReadOnlyMemory<byte> response = line.StartsWith('?')
             ? (await node.Group().QueryAsync(Encoding.UTF8.GetBytes(line[1..].Trim()))).Answer
             : (await node.Group().WriteAsync(Encoding.UTF8.GetBytes(line))).Answer;
-        var said = ExternalAnswer.Read(answer);
-        Console.WriteLine(said.IsError ? $"refused: {said.Text}" : said.Text);
+        var result = ExternalAnswer.Read(response);
+        Console.WriteLine(result.IsError ? $"refused: {result.Text}" : result.Text);
     }
     catch (GraftException failure)
     {

@@ -2,29 +2,33 @@ using Graft;
 using Graft.AspNetCore;
 using StoreNode = Graft.IRaftNode<Store, Change, Outcome>;
 
-// HTTP as the web has it: a version is an ETag, compare-and-set is If-Match, and "only if it's new" is If-None-Match: *.
+// A key-value store with standard HTTP conditional requests. A key's version is the ETag, If-Match performs a
+// compare-and-set, and If-None-Match: * writes only if the key does not exist.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddGraft<Store, Change, Outcome>(builder.Configuration.GetSection("Graft"));
 WebApplication app = builder.Build();
 app.UseGraftFailures();
 
-app.MapGet("/{key}", async (string key, bool? stale, StoreNode node, HttpResponse response, CancellationToken gone) =>
-{
-    ReadConsistency freshness = stale is true ? ReadConsistency.Local : ReadConsistency.Linearizable;
-    Entry? entry = await node.ReadAsync(store => store.Find(key), freshness, gone);
-    response.Headers.ETag = Tag(entry?.Version);
-    return entry is null ? Results.NotFound() : Results.Text(entry.Value);
-});
+app.MapGet(
+    "/{key}",
+    async (string key, bool? stale, StoreNode node, HttpResponse response, CancellationToken cancellationToken) =>
+    {
+        ReadConsistency consistency = stale is true ? ReadConsistency.Local : ReadConsistency.Linearizable;
+        Entry? entry = await node.ReadAsync(store => store.Find(key), consistency, cancellationToken);
+        response.Headers.ETag = Tag(entry?.Version);
+        return entry is null ? Results.NotFound() : Results.Text(entry.Value);
+    }
+);
 
-app.MapPut("/{key}", async (string key, HttpRequest request, StoreNode node, CancellationToken gone) =>
+app.MapPut("/{key}", async (string key, HttpRequest request, StoreNode node, CancellationToken cancellationToken) =>
 {
     using var body = new StreamReader(request.Body);
-    string value = await body.ReadToEndAsync(gone);
-    return await ChangeAsync(key, value, request, node, gone);
+    string value = await body.ReadToEndAsync(cancellationToken);
+    return await ChangeAsync(key, value, request, node, cancellationToken);
 });
 
-app.MapDelete("/{key}", (string key, HttpRequest request, StoreNode node, CancellationToken gone) =>
-    ChangeAsync(key, value: null, request, node, gone)
+app.MapDelete("/{key}", (string key, HttpRequest request, StoreNode node, CancellationToken cancellationToken) =>
+    ChangeAsync(key, value: null, request, node, cancellationToken)
 );
 
 await app.RunAsync();
@@ -34,20 +38,23 @@ static async Task<IResult> ChangeAsync(
     string? value,
     HttpRequest request,
     StoreNode node,
-    CancellationToken gone
+    CancellationToken cancellationToken
 )
 {
     if (!TryReadCondition(request.Headers, out ulong? expected))
     {
-        return Results.BadRequest("If-Match takes one version as it was answered, If-None-Match takes * only.");
+        return Results.BadRequest(
+            "If-Match must be a single ETag from an earlier response, If-None-Match must be *, and the two "
+                + "cannot be combined."
+        );
     }
 
-    Outcome outcome = await node.ProposeAsync(new Change(key, value, expected), gone);
+    Outcome outcome = await node.ProposeAsync(new Change(key, value, expected), cancellationToken);
     request.HttpContext.Response.Headers.ETag = Tag(outcome.Version);
     return outcome.IsDone ? Results.NoContent() : Results.StatusCode(StatusCodes.Status412PreconditionFailed);
 }
 
-// Whatever isn't understood is refused: a condition that is passed over would be a write without one.
+// Reject any condition that cannot be parsed. Ignoring the condition would make the write unconditional.
 static bool TryReadCondition(IHeaderDictionary headers, out ulong? expected)
 {
     (string match, string noneMatch) = (headers.IfMatch.ToString(), headers.IfNoneMatch.ToString());

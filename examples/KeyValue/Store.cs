@@ -1,18 +1,22 @@
 using System.Text.Json;
 using Graft;
 
-/// <summary>Sets a key, or removes it if <paramref name="Value"/> is null.</summary>
-/// <param name="Key">Of what.</param>
+/// <summary>Sets a key, or removes the key if <paramref name="Value"/> is null.</summary>
+/// <param name="Key">The key to change.</param>
 /// <param name="Value">The new value.</param>
-/// <param name="Expected">Only if this is its version by now; 0 only if there is none; null in any case.</param>
+/// <param name="Expected">
+/// The version that the key must have, 0 if the key must not exist, or null to write unconditionally.
+/// </param>
 internal sealed record Change(string Key, string? Value, ulong? Expected);
 
-/// <summary>What became of a change.</summary>
-/// <param name="IsDone">False if another version was there than expected: nothing has changed then.</param>
-/// <param name="Version">The key's version now; 0 if it isn't there.</param>
+/// <summary>The result of a change.</summary>
+/// <param name="IsDone">False if the key did not have the expected version, in which case nothing changed.</param>
+/// <param name="Version">The key's current version, or 0 if the key does not exist.</param>
 internal sealed record Outcome(bool IsDone, ulong Version);
 
-/// <summary>A value and the place in the log that wrote it, which no other write of any key has.</summary>
+/// <summary>
+/// A value and its version. The version is the log index of the write, and so is unique across all keys.
+/// </summary>
 internal sealed record Entry(string Value, ulong Version);
 
 /// <summary>The replicated state: keys, values and versions.</summary>

@@ -14,13 +14,13 @@ await using (AsyncServiceScope scope = app.Services.CreateAsyncScope())
 
 app.MapHealthChecks("/health");
 
-app.MapGet("/", (Theatre theatre, CancellationToken gone) =>
-    theatre.Seats.Where(seat => seat.Guest == null).Select(seat => seat.Id).ToListAsync(gone)
+app.MapGet("/", (Theatre theatre, CancellationToken cancellationToken) =>
+    theatre.Seats.Where(seat => seat.Guest == null).Select(seat => seat.Id).ToListAsync(cancellationToken)
 );
 
-app.MapPut("/{id:int}", async (int id, string guest, Theatre theatre, CancellationToken gone) =>
+app.MapPut("/{id:int}", async (int id, string guest, Theatre theatre, CancellationToken cancellationToken) =>
 {
-    Seat? seat = await theatre.Seats.FindAsync([id], gone);
+    Seat? seat = await theatre.Seats.FindAsync([id], cancellationToken);
     if (seat is null)
     {
         return Results.NotFound();
@@ -34,12 +34,12 @@ app.MapPut("/{id:int}", async (int id, string guest, Theatre theatre, Cancellati
     seat.Guest = guest;
     try
     {
-        await theatre.SaveChangesAsync(gone);
+        await theatre.SaveChangesAsync(cancellationToken);
         return Results.Ok($"Seat {id} is yours, {guest}.");
     }
     catch (DbUpdateConcurrencyException)
     {
-        return Results.Conflict($"Somebody else has just taken seat {id}.");
+        return Results.Conflict($"Another guest has just taken seat {id}.");
     }
 });
 

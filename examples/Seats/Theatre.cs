@@ -1,7 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using Microsoft.EntityFrameworkCore;
 
-/// <summary>A theatre with twenty seats.</summary>
+/// <summary>A theater with twenty seats.</summary>
 internal sealed class Theatre(DbContextOptions<Theatre> options) : DbContext(options)
 {
     public DbSet<Seat> Seats => Set<Seat>();
@@ -14,7 +14,7 @@ internal sealed class Seat
 {
     public int Id { get; init; }
 
-    // If two guests have read that the seat is free, only the first one's save finds it so.
+    // Optimistic concurrency: if two guests both see the seat as free, only the first save succeeds.
     [ConcurrencyCheck]
     public string? Guest { get; set; }
 }

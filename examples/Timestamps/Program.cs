@@ -4,14 +4,17 @@ using Graft;
 using Graft.Consensus;
 using Graft.Network;
 
-// Timestamps <node, 1 to 5> [<directory> [<listen> [<a node to join>]]]. Node 1 founds the cluster, the others join it.
+// Usage: Timestamps <node number, 1 to 5> [<directory> [<listen address> [<address of a node to join>]]]
+// Node 1 bootstraps the cluster, and the other nodes join.
 if (
     args.Length is < 1 or > 4
     || !int.TryParse(args[0], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
     || number is < 1 or > 5
 )
 {
-    await Console.Error.WriteLineAsync("Which node is it? Give a number from 1 to 5.");
+    await Console.Error.WriteLineAsync(
+        "The first argument must be a node number from 1 to 5. At most four arguments are allowed."
+    );
     return 2;
 }
 
@@ -41,11 +44,11 @@ try
 }
 catch (OperationCanceledException) when (stop.IsCancellationRequested)
 {
-    // Ctrl+C. The node has handed over what it led, and closed its log.
+    // Ctrl+C. Disposing the node has transferred any leadership and closed the log.
 }
-catch (IOException refused)
+catch (IOException exception)
 {
-    await Console.Error.WriteLineAsync(refused.Message);
+    await Console.Error.WriteLineAsync(exception.Message);
     return 1;
 }
 
@@ -63,7 +66,7 @@ async Task TickAsync(GraftGroup group)
         }
         else if (status.Leader is null)
         {
-            Console.WriteLine("WARNING Nobody leads. An election will be held");
+            Console.WriteLine("WARNING No leader. Waiting for an election");
         }
 
         await group.VisitAsync(log => Print((StampLog)log, status), ReadConsistency.Local, cancellation: stop.Token);

@@ -1,14 +1,14 @@
 using System.Text.Json;
 using Graft;
 
-/// <summary>Every timestamp, in the order of the log. A command is one of them, as JSON.</summary>
+/// <summary>A state machine that keeps all timestamps in log order. Each command is one timestamp, as JSON.</summary>
 internal sealed class StampLog : IStateMachine
 {
     private List<Stamp> _stamps = [];
 
     internal int Size => _stamps.Count;
 
-    /// <summary>The one at an index, from 1.</summary>
+    /// <summary>Gets the timestamp at a one-based index.</summary>
     internal Stamp this[int index] => _stamps[index - 1];
 
     internal static byte[] Encode(Stamp stamp) => JsonSerializer.SerializeToUtf8Bytes(stamp);
@@ -24,7 +24,9 @@ internal sealed class StampLog : IStateMachine
     }
 
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        throw new NotSupportedException("It's looked at where it is, and not asked.");
+        throw new NotSupportedException(
+            "StampLog does not support queries. Read the state with GraftGroup.VisitAsync."
+        );
 
     public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult<IStateImage>(new Image([.. _stamps]));
 

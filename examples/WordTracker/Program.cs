@@ -1,15 +1,16 @@
 using System.Text;
 using Graft;
 
-// The word tracker of Tiny Raft, on Graft: the same variables, the same two endpoints. ASPNETCORE_URLS moves it away from port 8000.
+// A port of Tiny Raft's word tracker to Graft, with the same environment variables and the same two endpoints. Set
+// ASPNETCORE_URLS to use a port other than 8000.
 NodeOptions options;
 try
 {
     options = TinyRaft.ReadOptions(Environment.GetEnvironmentVariable);
 }
-catch (FormatException wrong)
+catch (FormatException exception)
 {
-    await Console.Error.WriteLineAsync(wrong.Message);
+    await Console.Error.WriteLineAsync(exception.Message);
     return 1;
 }
 
@@ -18,20 +19,20 @@ builder.WebHost.UseUrls(builder.Configuration["urls"] ?? "http://*:8000");
 await using GraftNode node = await GraftNode.StartAsync(options, () => new WordTracker());
 await using WebApplication app = builder.Build();
 
-app.MapPost("/word", async (HttpRequest request, CancellationToken gone) =>
+app.MapPost("/word", async (HttpRequest request, CancellationToken cancellationToken) =>
 {
     var word = new MemoryStream();
-    await request.Body.CopyToAsync(word, gone);
-    return await AnswerAsync(async () =>
+    await request.Body.CopyToAsync(word, cancellationToken);
+    return await RespondAsync(async () =>
     {
-        await node.Group().WriteAsync(word.ToArray(), default, gone);
+        await node.Group().WriteAsync(word.ToArray(), default, cancellationToken);
         return Results.StatusCode(StatusCodes.Status201Created);
     });
 });
 
-app.MapGet("/word/", (CancellationToken gone) => AnswerAsync(async () =>
+app.MapGet("/word/", (CancellationToken cancellationToken) => RespondAsync(async () =>
     {
-        QueryResult words = await node.Group().QueryAsync(default, cancellation: gone);
+        QueryResult words = await node.Group().QueryAsync(default, cancellation: cancellationToken);
         return Results.Text(words.Answer.Span, "text/plain", StatusCodes.Status202Accepted);
     }));
 
@@ -39,7 +40,7 @@ Console.WriteLine($"{Environment.GetEnvironmentVariable("NODE_ID") ?? node.Id.To
 await app.RunAsync();
 return 0;
 
-static async Task<IResult> AnswerAsync(Func<Task<IResult>> call)
+static async Task<IResult> RespondAsync(Func<Task<IResult>> call)
 {
     try
     {

@@ -2,21 +2,25 @@ using System.Globalization;
 using Graft;
 using Graft.Network;
 
-/// <summary>Tiny Raft's environment variables, in Graft's terms.</summary>
+/// <summary>Maps Tiny Raft's environment variables to Graft's options.</summary>
 internal static class TinyRaft
 {
-    /// <exception cref="FormatException">A value can't be read; the message names its variable.</exception>
+    /// <exception cref="FormatException">A value is invalid. The message names the environment variable.</exception>
     internal static NodeOptions ReadOptions(Func<string, string?> variable)
     {
         string listen = Read("NODE_LISTEN_ADDR") ?? ":50051";
         var options = new NodeOptions
         {
-            // A name is case-sensitive, on this disk too: it isn't lowered.
+            // Paths can be case-sensitive, so the value is not converted to lower case.
             DataDirectory = Read("RAFT_DATA_DIR") ?? "data",
-            Listen = Address("NODE_LISTEN_ADDR", listen, everywhere: "0.0.0.0"),
+            Listen = Address("NODE_LISTEN_ADDR", listen, defaultHost: "0.0.0.0"),
 
-            // What has no host can be reached on this machine only: say where, if there are others.
-            Advertised = Address("NODE_ADVERTISE_ADDR", Read("NODE_ADVERTISE_ADDR") ?? listen, everywhere: "127.0.0.1"),
+            // An address without a host is advertised as loopback. Specify a host if nodes run on other machines.
+            Advertised = Address(
+                "NODE_ADVERTISE_ADDR",
+                Read("NODE_ADVERTISE_ADDR") ?? listen,
+                defaultHost: "127.0.0.1"
+            ),
             Found = IsTrue("RAFT_BOOTSTRAP"),
             JoinAs = IsTrue("RAFT_VOTER") ? MemberKind.Voter : MemberKind.Learner,
             ElectionTimeout = TimeSpan.FromMilliseconds(Number("RAFT_TIMEOUT_MS", 3000)),
@@ -28,10 +32,10 @@ internal static class TinyRaft
             )
         )
         {
-            options.Join.Add(Address("RAFT_JOIN", address, everywhere: "127.0.0.1"));
+            options.Join.Add(Address("RAFT_JOIN", address, defaultHost: "127.0.0.1"));
         }
 
-        // Port 0 is chosen at the start, so what is advertised is what was chosen.
+        // With port 0, the system picks a port at startup, so let the node advertise the actual listen address.
         options.Advertised = options.Advertised is { Port: 0 } ? null : options.Advertised;
         return options;
 
@@ -39,15 +43,19 @@ internal static class TinyRaft
 
         bool IsTrue(string name) => string.Equals(Read(name), "true", StringComparison.OrdinalIgnoreCase);
 
-        int Number(string name, int otherwise) =>
-            Read(name) is not { } text ? otherwise
+        int Number(string name, int defaultValue) =>
+            Read(name) is not { } text ? defaultValue
             : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number) ? number
-            : throw new FormatException($"{name}: '{text}' is no whole number.");
+            : throw new FormatException($"{name} must be an integer, but was '{text}'.");
     }
 
-    // As Go has it: an address without a host is that of every interface.
-    private static NodeAddress Address(string name, string text, string everywhere) =>
-        NodeAddress.TryParse(text.StartsWith(':') ? everywhere + text : text, out NodeAddress address, out string error)
+    // As in Go, an address may omit the host (":50051"). The default host is then used.
+    private static NodeAddress Address(string name, string text, string defaultHost) =>
+        NodeAddress.TryParse(
+            text.StartsWith(':') ? defaultHost + text : text,
+            out NodeAddress address,
+            out string error
+        )
             ? address
             : throw new FormatException($"{name}: {error}");
 }

@@ -2,7 +2,10 @@ using System.Text;
 using System.Text.Json;
 using Graft;
 
-/// <summary>Every word ever posted, in the order of the log. A command is a word, as it came; a query is answered with all of them.</summary>
+/// <summary>
+/// A state machine that keeps all posted words in log order. Each command is one word, as posted. A query returns all
+/// words.
+/// </summary>
 internal sealed class WordTracker : IStateMachine
 {
     private List<string> _words = [];

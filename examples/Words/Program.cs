@@ -2,10 +2,13 @@ using Graft;
 using Graft.Grpc;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
-// After "say" come words and addresses of nodes. Without it the program is a node itself.
-if (args is ["say", .. string[] said])
+// With the argument "say", followed by words and node URLs, the program runs as a client. Otherwise the program runs a
+// node.
+if (args is ["say", .. string[] arguments])
 {
-    ILookup<bool, string> areNodes = said.ToLookup(static word => word.StartsWith("http", StringComparison.Ordinal));
+    ILookup<bool, string> areNodes = arguments.ToLookup(static word =>
+        word.StartsWith("http", StringComparison.Ordinal)
+    );
     var options = new GraftGrpcClientOptions();
     foreach (string node in areNodes[true])
     {
@@ -25,12 +28,12 @@ if (args is ["say", .. string[] said])
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 
-// gRPC needs HTTP/2, which a server without TLS speaks only if it speaks nothing else.
+// gRPC requires HTTP/2. Without TLS, Kestrel supports HTTP/2 only on endpoints that allow no other protocol.
 builder.WebHost.ConfigureKestrel(static kestrel =>
     kestrel.ConfigureEndpointDefaults(static endpoint => endpoint.Protocols = HttpProtocols.Http2)
 );
 
-// Or there is a line for each call.
+// Without this filter, ASP.NET Core logs every call.
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 
 builder.Services.AddGraft<Words, Say, int>(builder.Configuration.GetSection("Graft"));

@@ -1,16 +1,16 @@
 using System.Text.Json;
 using Graft;
 
-/// <summary>A word that somebody has said.</summary>
+/// <summary>A command that adds a word.</summary>
 internal sealed record Say(string Word);
 
-/// <summary>Asks for the longest words, so many of them.</summary>
+/// <summary>A query for the given number of longest words.</summary>
 internal sealed record AskLongest(int Words);
 
-/// <summary>How many words were said, and the longest of them.</summary>
+/// <summary>The query result: the total number of words added, and the longest words.</summary>
 internal sealed record Heard(int Count, string[] Longest);
 
-/// <summary>Keeps each word once, and count of all. Other programs may ask it.</summary>
+/// <summary>A state machine that keeps the distinct words and a total count, and supports remote queries.</summary>
 internal sealed class Words : IStateMachine<Say, int>, IRemoteQueries<AskLongest, Heard>
 {
     private int _count;

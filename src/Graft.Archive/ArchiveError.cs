@@ -21,7 +21,7 @@ internal enum ArchiveError
     /// <summary>The storage is reachable but has no object with this name.</summary>
     NotFound,
 
-    /// <summary>An object is corrupt or truncated, or its content doesn't match its name.</summary>
+    /// <summary>An object is corrupt or truncated, or the content doesn't match the object's name.</summary>
     Damaged,
 
     /// <summary>

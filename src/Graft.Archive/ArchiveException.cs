@@ -11,9 +11,9 @@ internal sealed class ArchiveException(ArchiveError error, string message, Excep
     internal string? Object { get; init; }
 
     /// <summary>Creates the exception for a corrupt object.</summary>
-    internal static ArchiveException Damaged(string name, string what) =>
-        new(ArchiveError.Damaged, $"{name} is damaged: {what}") { Object = name };
+    internal static ArchiveException Damaged(string name, string detail) =>
+        new(ArchiveError.Damaged, $"{name} is corrupt: {detail}") { Object = name };
 
-    internal static ArchiveException NotFound(string place, string name, Exception? inner = null) =>
-        new(ArchiveError.NotFound, $"{place} has no object {name}.", inner) { Object = name };
+    internal static ArchiveException NotFound(string location, string name, Exception? inner = null) =>
+        new(ArchiveError.NotFound, $"Object {name} was not found in {location}.", inner) { Object = name };
 }

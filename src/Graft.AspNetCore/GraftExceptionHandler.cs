@@ -8,15 +8,15 @@ namespace Graft.AspNetCore;
 /// <summary>Converts exceptions from calls to a Graft node into HTTP problem details responses (RFC 9457).</summary>
 /// <remarks>
 /// <list type="table">
-/// <item><term>400</term><description>The command is invalid and can't be stored. It had no
-/// effect.</description></item>
+/// <item><term>400</term><description>The command is invalid and can't be stored. Nothing was
+/// applied.</description></item>
 /// <item><term>409</term><description>A concurrent change came first, or the session has expired.</description></item>
-/// <item><term>413</term><description>The command is too large. It had no effect.</description></item>
-/// <item><term>503</term><description>The request had no effect and can be retried, after <c>Retry-After</c> if the
+/// <item><term>413</term><description>The command is too large. Nothing was applied.</description></item>
+/// <item><term>503</term><description>Nothing was applied. The request can be retried, after <c>Retry-After</c> if the
 /// response has that header.</description></item>
-/// <item><term>504</term><description>The request may have taken effect. Check before retrying.</description> </item>
+/// <item><term>504</term><description>The outcome is unknown. Check before retrying.</description></item>
 /// </list>
-/// The exception's message may contain host names, so it is logged but not sent to the client.
+/// The exception's message is logged but not sent to the client, because it may contain host names.
 /// </remarks>
 /// <param name="logger">Receives the exception messages.</param>
 public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler> logger) : IExceptionHandler
@@ -68,13 +68,15 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
     private static string DetailOf(int status) =>
         status switch
         {
-            StatusCodes.Status400BadRequest => "The request lacks a value, or has one that can't be stored.",
-            StatusCodes.Status409Conflict => "Something else has changed in the meantime. Look, and decide again.",
-            StatusCodes.Status413PayloadTooLarge => "The request is too large. Nothing happened.",
-            StatusCodes.Status504GatewayTimeout => "The request may have had an effect. Look before you repeat it.",
-            _ => "Nothing happened. You can repeat the request.",
+            StatusCodes.Status400BadRequest => "A value in the request is missing or can't be stored.",
+            StatusCodes.Status409Conflict => "The request conflicts with a concurrent change, or the session expired. "
+                + "Check the current state before retrying.",
+            StatusCodes.Status413PayloadTooLarge => "The request is too large. Nothing was applied.",
+            StatusCodes.Status504GatewayTimeout =>
+                "The outcome is unknown. Check whether the request was applied before retrying.",
+            _ => "Nothing was applied. You can retry the request.",
         };
 
-    [LoggerMessage(2301, LogLevel.Warning, "A request was answered with {Status}: {Failure}")]
+    [LoggerMessage(2301, LogLevel.Warning, "A request failed with status {Status}: {Failure}")]
     private static partial void LogFailure(ILogger logger, int status, string failure);
 }

@@ -3,10 +3,11 @@ using System.Text;
 
 namespace Graft.Cli;
 
-/// <summary>Parses the command line, runs the command and returns its exit code.</summary>
+/// <summary>Parses the command line, runs the command and returns the exit code.</summary>
 internal static class GraftProgram
 {
-    // The first Ctrl+C gives the command time to report what it knows. A second one terminates the process immediately.
+    // After the first Ctrl+C, the command has this long to report the outcome. A second Ctrl+C terminates the process
+    // immediately.
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
 
     private const int ClosedOutput = 141;
@@ -21,14 +22,14 @@ internal static class GraftProgram
         }
         catch (FailureException failed)
         {
-            return await TellAsync(failed.Failure);
+            return await ReportAsync(failed.Failure);
         }
         catch (DecoderFallbackException)
         {
-            return await TellAsync(
-                new Failure(FailureCode.Usage, "what is piped in isn't UTF-8")
+            return await ReportAsync(
+                new Failure(FailureCode.Usage, "standard input is not valid UTF-8")
                 {
-                    Facts = ["a file can be in another encoding: graft command -f FILE, graft import FILE"],
+                    Facts = ["for other encodings, pass a file instead: graft command -f FILE or graft import FILE"],
                     Hints = ["iconv -f windows-1252 -t utf-8 FILE | ..."],
                 }
             );
@@ -40,7 +41,7 @@ internal static class GraftProgram
             return ClosedOutput;
         }
 
-        async Task<int> TellAsync(Failure failure)
+        async Task<int> ReportAsync(Failure failure)
         {
             await (
                 Invocation.WantsJson(parsed, globals, terminal)
@@ -72,8 +73,8 @@ internal static class GraftProgram
             .Parse([.. typed], new ParserConfiguration { ResponseFileTokenReplacer = null });
 
     private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal) =>
-        (WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } wrong
-            ? throw new FailureException(wrong)
+        (WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } failure
+            ? throw new FailureException(failure)
             : parsed.InvokeAsync(
                 new InvocationConfiguration
                 {
@@ -81,8 +82,8 @@ internal static class GraftProgram
                     Error = terminal.Error,
                     EnableDefaultExceptionHandler = false,
 
-                    // In the interactive shell, Ctrl+C cancels the current statement rather than the shell. graft exec passes
-                    // it to its command.
+                    // In the interactive shell, Ctrl+C cancels the current statement rather than the shell. graft exec
+                    // forwards the signal to the child process.
                     ProcessTerminationTimeout =
                         parsed.CommandResult.Command.Name == ExecVerb.Name
                         || (terminal.IsInputTerminal && parsed.CommandResult.Command.Name == SqlVerb.Name)

@@ -45,7 +45,7 @@ internal static class GraftTree
     /// <param name="globals">The flags shared by all commands.</param>
     /// <param name="terminal">The terminal that commands print to.</param>
     /// <param name="first">
-    /// The first argument. If it names a command, only that command is built, which saves about a tenth of its run
+    /// The first argument. If this is a command name, only that command is built, which saves about a tenth of the run
     /// time.
     /// </param>
     /// <param name="isSqlExec">
@@ -62,12 +62,12 @@ internal static class GraftTree
             switch (standard)
             {
                 case HelpOption help:
-                    help.Description = "Help for the command";
+                    help.Description = "Show help for the command";
                     help.Action = new GraftHelpAction(terminal);
                     break;
                 case VersionOption version:
                     version.Aliases.Add("-v");
-                    version.Description = "Version for graft";
+                    version.Description = "Show the version of graft";
                     version.Action = new GraftVersionAction(terminal);
                     break;
                 default:

@@ -1,14 +1,15 @@
 using Graft.Cli;
 
-// Scripts request the version to check that graft is installed. Skip building the commands and the parser for that.
+// Scripts request the version to check that graft is installed. Print the version without building the command tree and
+// the parser.
 if (args is ["-v" or "--version"])
 {
     await Console.Out.WriteAsync(GraftVersionAction.Text);
     return 0;
 }
 
-// The supervisor is a separate process between an application and its databases. It must not spend time or memory on
-// the rest of graft.
+// The supervisor is a separate process that sits between an application and the application's databases. Start the
+// supervisor directly, so that no time or memory is spent on the rest of graft.
 if (args is [SuperviseVerb.Name, ..])
 {
     return SuperviseVerb.Run(args[1..]);

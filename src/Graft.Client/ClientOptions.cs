@@ -13,8 +13,7 @@ public sealed record ClientOptions
     public required ImmutableArray<NodeAddress> Seeds { get; init; }
 
     /// <summary>
-    /// Gets the ID of the cluster to connect to. If zero, the client uses the first cluster that responds, and stays
-    /// with it.
+    /// Gets the ID of the cluster to connect to. If zero, the client binds to the first cluster that responds.
     /// </summary>
     public ClusterId Cluster { get; init; }
 
@@ -29,20 +28,20 @@ public sealed record ClientOptions
 
     /// <summary>
     /// Gets how long the client waits for one node before trying another. Must be positive and at most one day. A read
-    /// waits for half of its remaining timeout if that is longer.
+    /// waits for the longer of this timeout and half of the call's remaining time.
     /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Gets how long a call keeps retrying when no node is reachable, or too few voters are reachable to elect a
-    /// leader. The call then fails with a message that names the cause. By default a call retries for its full timeout,
-    /// so that it can outlast a restart. Must not be negative.
+    /// Gets the outage timeout: how long a call keeps retrying when no node is reachable, or too few voters are
+    /// reachable to elect a leader. The call then fails with a message that names the cause. By default a call retries
+    /// until the call's own timeout expires, in order to outlast a restart. Must not be negative.
     /// </summary>
     public TimeSpan OutagePatience { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>
-    /// Gets how long the cluster keeps this client's session after its last call. An unknown outcome can be resolved
-    /// until then. Must be at least one second.
+    /// Gets how long the cluster keeps this client's session after the client's last call. An unknown outcome can be
+    /// resolved until then. Must be at least one second.
     /// </summary>
     /// <remarks>The cluster keeps up to 16,384 sessions at a time.</remarks>
     public TimeSpan SessionLifetime { get; init; } = TimeSpan.FromMinutes(10);
@@ -64,34 +63,34 @@ public sealed record ClientOptions
     /// </summary>
     public bool SettlesCancelledWrites { get; init; }
 
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()
     {
-        Check(!Seeds.IsDefaultOrEmpty, nameof(Seeds), "at least one address");
+        Check(!Seeds.IsDefaultOrEmpty, nameof(Seeds), "a list of at least one address");
         Check(
             DefaultTimeout > TimeSpan.Zero && DefaultTimeout <= GraftClient.TimeoutMax,
             nameof(DefaultTimeout),
-            "above zero and at most a day"
+            "positive and at most one day"
         );
         Check(
             AttemptTimeout > TimeSpan.Zero && AttemptTimeout <= GraftClient.TimeoutMax,
             nameof(AttemptTimeout),
-            "above zero and at most a day"
+            "positive and at most one day"
         );
-        Check(OutagePatience >= TimeSpan.Zero, nameof(OutagePatience), "zero or more");
-        Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "a second at least");
+        Check(OutagePatience >= TimeSpan.Zero, nameof(OutagePatience), "zero or greater");
+        Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "at least one second");
         Check(
             BackOffMin > TimeSpan.Zero && BackOffMax >= BackOffMin,
             nameof(BackOffMin),
-            "above zero and at most BackOffMax"
+            "positive and at most BackOffMax"
         );
     }
 
-    private static void Check(bool holds, string name, string expected)
+    private static void Check(bool condition, string name, string expected)
     {
-        if (!holds)
+        if (!condition)
         {
-            throw new ArgumentException($"{name} has to be {expected}.", name);
+            throw new ArgumentException($"{name} must be {expected}.", name);
         }
     }
 }

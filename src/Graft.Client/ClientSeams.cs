@@ -26,15 +26,16 @@ public sealed record ClientSeams
             Network = new SocketNetwork(sockets),
 #pragma warning disable RS0030 // The only place that uses the real clock and randomness.
             Time = TimeProvider.System,
-            Seed = Draw(Guid.NewGuid()),
+            Seed = SeedFrom(Guid.NewGuid()),
 #pragma warning restore RS0030
         };
 
-    // A Guid is system randomness except for a few fixed bits, which are at different positions in its two halves.
-    // RandomNumberGenerator would load OpenSSL, which is too slow for short-lived commands.
-    private static ulong Draw(Guid drawn)
+    // Derives a random seed from a Guid, which is random except for a few fixed bits. Those bits are at different
+    // positions in the two halves, so XOR makes every bit random. RandomNumberGenerator would load OpenSSL, which is
+    // too slow for short-lived commands.
+    private static ulong SeedFrom(Guid guid)
     {
-        ReadOnlySpan<ulong> halves = MemoryMarshal.Cast<byte, ulong>(drawn.ToByteArray());
+        ReadOnlySpan<ulong> halves = MemoryMarshal.Cast<byte, ulong>(guid.ToByteArray());
         return halves[0] ^ halves[1];
     }
 }

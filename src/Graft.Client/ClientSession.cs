@@ -3,7 +3,7 @@ using Graft.Network;
 namespace Graft.Client;
 
 /// <summary>
-/// The client's session with its group. Assigns sequence numbers to writes, and keeps the session alive while the
+/// The client's session with a Raft group. Assigns sequence numbers to writes, and keeps the session alive while the
 /// client is idle.
 /// </summary>
 internal sealed class ClientSession(ClientOptions options, TimeProvider time, Nodes nodes, LeaderCalls leader)
@@ -16,16 +16,18 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
     private readonly Queue<TaskCompletionSource> _waiting = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly BackOff _openPause = nodes.NewBackOff();
-    private Task _keeping = Task.CompletedTask;
-    private bool _isKept;
+    private Task _keepAliveTask = Task.CompletedTask;
+    private bool _isKeepAliveStarted;
     private long _lastUsed;
-    private string? _whyDoubted;
+    private string? _lastOpenError;
 
     /// <summary>
     /// Assigns a sequence number to a write, opening a session if there is none. Waits while the maximum number of
     /// writes is in flight.
     /// </summary>
-    /// <exception cref="RejectedException">No number could be assigned in time. The write had no effect.</exception>
+    /// <exception cref="RejectedException">
+    /// No sequence number could be assigned in time. The write had no effect.
+    /// </exception>
     internal async ValueTask<WriteOptions> NumberAsync(Deadline deadline, CancellationToken cancellation)
     {
         BackOff pause = nodes.NewBackOff();
@@ -65,8 +67,8 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
                 break;
             }
 
-            TimeSpan drawn = nodes.NextDelay(pause);
-            await deadline.PauseAsync(retryAfter > drawn ? retryAfter : drawn, cancellation);
+            TimeSpan delay = nodes.NextDelay(pause);
+            await deadline.PauseAsync(retryAfter > delay ? retryAfter : delay, cancellation);
         }
 
         throw last
@@ -74,11 +76,12 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
                 _session.Id == 0
                     ? new RejectedException(
                         RejectReason.NoLeader,
-                        $"No session with {options.Group} was opened in time. {_whyDoubted ?? leader.Why}"
+                        $"Timed out opening a session with group {options.Group}. {_lastOpenError ?? leader.Why}"
                     )
                     : new RejectedException(
                         RejectReason.TimedOut,
-                        $"{WriteSession.SpanMax} writes of this client were under way all the time."
+                        "Timed out waiting to send the write, because this client is at its limit of "
+                            + $"{WriteSession.SpanMax} writes in flight."
                     )
             );
     }
@@ -108,11 +111,11 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
     public async ValueTask DisposeAsync()
     {
         Stop();
-        await _keeping;
+        await _keepAliveTask;
         _stopping.Dispose();
 
-        // Keep the session open if writes are unresolved or in flight, because an earlier attempt may be in doubt. It
-        // expires on its own.
+        // Keep the session open if writes are unresolved or in flight, because the outcome of an earlier attempt may be
+        // unknown. The session eventually expires.
         if (_session.Id is not 0 and ulong id && _session.IsIdle && nodes.Leader is { } line)
         {
             var call = new WriteCall(WriteForm.CloseSession, new WriteOptions { Session = id }, default);
@@ -136,8 +139,8 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
         // Try again now that we are queued, so that a release in between is not missed.
         if (!_session.TryNumber(default, out WriteOptions numbered) && _session.Id != 0)
         {
-            using var late = new CancellationTokenSource(deadline.AttemptTimeout(GraftClient.TimeoutMax), time);
-            using CancellationTokenRegistration over = late.Token.UnsafeRegister(
+            using var timeout = new CancellationTokenSource(deadline.AttemptTimeout(GraftClient.TimeoutMax), time);
+            using CancellationTokenRegistration timeoutRegistration = timeout.Token.UnsafeRegister(
                 static waiter => ((TaskCompletionSource)waiter!).TrySetResult(),
                 woken
             );
@@ -149,7 +152,8 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
             _session.TryNumber(default, out numbered);
         }
 
-        // One completed write may free many numbers, so each woken waiter wakes the next until one finds none.
+        // One completed write may free many sequence numbers, so each woken waiter wakes the next until no number is
+        // left.
         woken.TrySetResult();
         if (numbered.Session != 0 || cancellation.IsCancellationRequested || deadline.IsOver)
         {
@@ -194,35 +198,35 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
                 new Deadline(time, options.AttemptTimeout),
                 CancellationToken.None
             );
-            StartKeeping();
+            StartKeepAlive();
             _openPause.Reset();
-            _whyDoubted = null;
+            _lastOpenError = null;
             return opened.Index.Value;
         }
-        catch (UnknownOutcomeException doubted)
+        catch (UnknownOutcomeException exception)
         {
-            _whyDoubted = doubted.Message;
+            _lastOpenError = exception.Message;
 
-            // A session may have been opened without our knowledge, and occupies another client's slot until it
-            // expires. Back off all of this client's writes before opening another.
+            // The group may have opened a session whose ID we never received. That session counts against the group's
+            // session limit until it expires, so back off all of this client's writes before opening another.
             await Task.Delay(nodes.NextDelay(_openPause), time, CancellationToken.None);
             return null;
         }
     }
 
-    private void StartKeeping()
+    private void StartKeepAlive()
     {
         lock (_gate)
         {
-            if (!_isKept)
+            if (!_isKeepAliveStarted)
             {
-                _isKept = true;
-                _keeping = KeepAsync();
+                _isKeepAliveStarted = true;
+                _keepAliveTask = RunKeepAliveAsync();
             }
         }
     }
 
-    private async Task KeepAsync()
+    private async Task RunKeepAliveAsync()
     {
         // Check four times per lifetime. At most two intervals pass before a keep-alive is sent, which leaves time for
         // a retry.

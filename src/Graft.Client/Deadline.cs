@@ -1,6 +1,6 @@
 namespace Graft.Client;
 
-/// <summary>The overall deadline of a call, across all of its attempts.</summary>
+/// <summary>The overall deadline of a call, across all attempts.</summary>
 internal readonly struct Deadline(TimeProvider time, TimeSpan allowed)
 {
     private readonly long _began = time.GetTimestamp();
@@ -24,9 +24,9 @@ internal readonly struct Deadline(TimeProvider time, TimeSpan allowed)
     /// Returns the timeout for one attempt: the remaining time, capped at the given maximum. Never zero, because a call
     /// needs a positive timeout.
     /// </summary>
-    internal TimeSpan AttemptTimeout(TimeSpan most)
+    internal TimeSpan AttemptTimeout(TimeSpan maximum)
     {
-        TimeSpan left = Left < most ? Left : most;
+        TimeSpan left = Left < maximum ? Left : maximum;
         return left > TimeSpan.FromMilliseconds(1) ? left : TimeSpan.FromMilliseconds(1);
     }
 

@@ -8,17 +8,17 @@ namespace Graft.Client;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// A write has one of three outcomes: it returns its result; it is rejected and had no effect; or its outcome is
-/// unknown, and <see cref="ResolveAsync"/> settles it. Every call completes within its timeout. A timeout that is
-/// negative or above <see cref="TimeoutMax"/> throws an <see cref="ArgumentOutOfRangeException"/>, and a call on a
-/// disposed client throws an <see cref="ObjectDisposedException"/>. In both cases nothing is sent.
+/// A write has one of three outcomes: the write succeeds and returns a result; the write is rejected and has no effect;
+/// or the outcome is unknown, and <see cref="ResolveAsync"/> determines it. Every call completes within its timeout. A
+/// timeout that is negative or above <see cref="TimeoutMax"/> throws an <see cref="ArgumentOutOfRangeException"/>, and
+/// a call on a disposed client throws an <see cref="ObjectDisposedException"/>. In both cases nothing is sent.
 /// </remarks>
 public sealed class GraftClient : IAsyncDisposable
 {
     /// <summary>The maximum timeout of a call: one day.</summary>
     public static readonly TimeSpan TimeoutMax = TimeSpan.FromDays(1);
 
-    // The overhead of a write request in addition to its command.
+    // The maximum size of a write request, excluding the command.
     private const int HeaderBytesMax = 64;
 
     private readonly ClientOptions _options;
@@ -29,10 +29,10 @@ public sealed class GraftClient : IAsyncDisposable
     private readonly ClientSession _session;
     private int _hasWritten;
 
-    /// <summary>Creates a client. It does not connect until the first call.</summary>
+    /// <summary>Creates a client. No connection is opened until the first call.</summary>
     /// <param name="options">The client's options.</param>
     /// <param name="seams">The client's dependencies, or null for the real network and clock.</param>
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     public GraftClient(ClientOptions options, ClientSeams? seams = null)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -50,8 +50,8 @@ public sealed class GraftClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gets the membership client, which lists the members as the leader sees them and plans and makes changes. Its
-    /// calls go through this client, with the same timeouts.
+    /// Gets the membership client, which lists the members as the leader sees them, and plans and applies membership
+    /// changes. Membership calls go through this client, with the same timeouts.
     /// </summary>
     public Roster Roster { get; }
 
@@ -59,12 +59,12 @@ public sealed class GraftClient : IAsyncDisposable
     public ClusterId Cluster => _nodes.Cluster;
 
     /// <summary>
-    /// Replicates a command and returns the state machine's result. The command takes effect only once, even if it has
-    /// to be sent several times.
+    /// Replicates a command and returns the state machine's result. The command is applied at most once, even if the
+    /// client has to resend the request.
     /// </summary>
     /// <remarks>A client has at most 1,024 writes in flight. Further writes wait, within their timeout.</remarks>
     /// <param name="command">
-    /// The command. It must not be modified until the call completes. A command larger than the nodes'
+    /// The command, which must not be modified until the call completes. A command larger than the nodes'
     /// <c>NodeOptions.CommandBytesMax</c> is rejected.
     /// </param>
     /// <param name="timeout">
@@ -93,12 +93,13 @@ public sealed class GraftClient : IAsyncDisposable
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
-                $"The command has {command.Length} bytes; a call takes up to {WireLimits.CallBodyBytesMax - HeaderBytesMax}. Split it."
+                $"The command is {command.Length} bytes, which exceeds the limit of "
+                    + $"{WireLimits.CallBodyBytesMax - HeaderBytesMax} bytes. Split it into smaller commands."
             );
         }
 
-        // Many clients write only once, so the first write uses a single-write session. A regular session is opened for
-        // the second.
+        // Many clients write only once, so the first write uses a single-write session, which saves the request that
+        // opens a session. A regular session is opened for the second write.
         if (
             Interlocked.Exchange(ref _hasWritten, 1) == 0
             && await NameSingleAsync(deadline, cancellation) is { } single
@@ -110,8 +111,8 @@ public sealed class GraftClient : IAsyncDisposable
             }
             catch (RejectedException full) when (full.Reason == RejectReason.SessionExpired && !deadline.IsOver)
             {
-                // The write had no effect, or we would have got an unknown outcome. The group's limit of single writes
-                // is reached, or we misjudged its session clock.
+                // A rejection means that the write had no effect, so retry with a regular session. Either the group has
+                // reached the limit of single-write sessions, or our estimate of the group's session clock was wrong.
             }
         }
 
@@ -125,7 +126,7 @@ public sealed class GraftClient : IAsyncDisposable
             }
             catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired && !deadline.IsOver)
             {
-                // This number had no effect, or we would have got an unknown outcome, so retry with a new one.
+                // A rejection means that the write had no effect, so retry in a new session.
                 _session.Forget(numbered.Session);
             }
             catch (UnknownOutcomeException)
@@ -141,8 +142,8 @@ public sealed class GraftClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Determines the outcome of a write that failed with an unknown outcome, and settles it: if the write has not
-    /// taken effect by then, it never will.
+    /// Resolves a write whose outcome is unknown. The result is final: a write that has not been applied yet is fenced,
+    /// and will never be applied.
     /// </summary>
     /// <param name="write">
     /// The value of <see cref="UnknownOutcomeException.Write"/>. A client can resolve only writes that have a session
@@ -152,11 +153,11 @@ public sealed class GraftClient : IAsyncDisposable
     /// <param name="cancellation">
     /// Cancels the wait. The write may have been settled anyway; call again to find out.
     /// </param>
-    /// <returns>The write's result, if it took effect.</returns>
+    /// <returns>The write's result, if the write was applied.</returns>
     /// <exception cref="RejectedException">The write did not take effect and never will.</exception>
     /// <exception cref="UnknownOutcomeException">
-    /// The outcome could not be determined in time, so retry; or it can never be determined, because the session has
-    /// expired or the write has no sequence number.
+    /// The outcome could not be determined in time, so retry. If the session has expired or the write has no sequence
+    /// number, the outcome can never be determined.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask<WriteResult> ResolveAsync(
@@ -168,7 +169,10 @@ public sealed class GraftClient : IAsyncDisposable
         Deadline deadline = Begin(timeout, cancellation);
         if (write.Session == 0)
         {
-            throw new UnknownOutcomeException("The write has no number, so the group can't be asked about it.", write);
+            throw new UnknownOutcomeException(
+                "The outcome of the write cannot be determined, because the write has no session sequence number.",
+                write
+            );
         }
 
         var name = new WriteOptions { Session = write.Session, Sequence = write.Sequence };
@@ -187,7 +191,8 @@ public sealed class GraftClient : IAsyncDisposable
         {
             // Only the fence request was rejected. The write's outcome is still unknown.
             throw new UnknownOutcomeException(
-                $"The group couldn't be asked what became of it. {rejected.Message}",
+                "The outcome of the write is still unknown, because the request to resolve it failed. "
+                    + $"{rejected.Message}",
                 write
             );
         }
@@ -268,17 +273,17 @@ public sealed class GraftClient : IAsyncDisposable
 
         throw new ReadFailedException(
             RejectReason.TimedOut,
-            $"Nobody described {_options.Group} in time. {_leader.Why}"
+            $"Timed out waiting for a node to describe group {_options.Group}. {_leader.Why}"
         );
     }
 
     /// <summary>
-    /// Changes the membership. The request is not retried once it may have taken effect, so after an unknown outcome,
-    /// check with <see cref="DescribeAsync"/> before deciding what to do.
+    /// Changes the membership. The client does not retry a request that may have taken effect, so after an unknown
+    /// outcome, check the current membership with <see cref="DescribeAsync"/>.
     /// </summary>
     /// <param name="change">The change to make.</param>
     /// <param name="expected">
-    /// The index of the configuration that the change is based on. The change is refused if the configuration has
+    /// The index of the configuration that the change is based on. The change is rejected if the configuration has
     /// changed since.
     /// </param>
     /// <param name="timeout">
@@ -289,7 +294,9 @@ public sealed class GraftClient : IAsyncDisposable
     /// <exception cref="MembershipRefusedException">
     /// The change was not started. The code and message give the reason.
     /// </exception>
-    /// <exception cref="RejectedException">No leader accepted the change in time. It was not started.</exception>
+    /// <exception cref="RejectedException">
+    /// No leader accepted the change in time. The change was not started.
+    /// </exception>
     /// <exception cref="UnknownOutcomeException">The change may have been started.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled. The change's outcome is unknown.</exception>
     public async ValueTask<LogIndex> ChangeMembersAsync(
@@ -304,13 +311,14 @@ public sealed class GraftClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Transfers leadership. Like a membership change, the request is not retried once it may have taken effect.
+    /// Transfers leadership. As with a membership change, the client does not retry a request that may have taken
+    /// effect.
     /// </summary>
     /// <param name="target">The new leader, or null to let the current leader choose.</param>
     /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
     /// <param name="cancellation">Cancels the wait, but not the transfer.</param>
     /// <exception cref="RejectedException">
-    /// The transfer was not started, or it failed (<see cref="RejectReason.TransferFailed"/>). The message gives the
+    /// The transfer was not started, or failed (<see cref="RejectReason.TransferFailed"/>). The message gives the
     /// reason. The target may still become leader later.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The transfer may have been started.</exception>
@@ -332,7 +340,7 @@ public sealed class GraftClient : IAsyncDisposable
         if (!TransferReply.TryRead(result.Answer.Span, out TransferResult transfer))
         {
             throw new UnknownOutcomeException(
-                "The leader answered with something else than the end of a transfer that this version knows.",
+                "The leader's response is not a leadership transfer result that this version knows.",
                 default
             );
         }
@@ -344,7 +352,7 @@ public sealed class GraftClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes all nodes skip an entry at which they have halted, such as one that crashed every process that applied it.
+    /// Makes all nodes skip an entry at which they have halted, such as an entry that crashes the process when applied.
     /// </summary>
     /// <param name="entry">The entry's index.</param>
     /// <param name="timeout">
@@ -353,7 +361,8 @@ public sealed class GraftClient : IAsyncDisposable
     /// <param name="cancellation">Cancels the wait, but not the skip.</param>
     /// <returns>The log index of the skip command.</returns>
     /// <exception cref="RejectedException">
-    /// The entry was not skipped (<see cref="RejectReason.SkipRefused"/>), because the leader is not halted at it.
+    /// The entry was not skipped (<see cref="RejectReason.SkipRefused"/>), because the leader is not halted at that
+    /// entry.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The entry may still be skipped. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -391,7 +400,8 @@ public sealed class GraftClient : IAsyncDisposable
         await _nodes.DisposeAsync();
     }
 
-    // The single-write session must outlive all attempts, or the last ones would be rejected.
+    // Assigns the ID of a single-write session, or returns null if a regular session is needed. The session must
+    // outlive all attempts, or the last attempts would be rejected.
     private async ValueTask<WriteOptions?> NameSingleAsync(Deadline deadline, CancellationToken cancellation)
     {
         TimeSpan lifetime =
@@ -408,7 +418,7 @@ public sealed class GraftClient : IAsyncDisposable
             await _leader.DiscoverAsync(deadline, cancellation);
         }
 
-        return _nodes.NameSingle(lifetime);
+        return _nodes.CreateSingleWriteId(lifetime);
     }
 
     private async ValueTask<WriteResult> WriteAsync(
@@ -428,7 +438,8 @@ public sealed class GraftClient : IAsyncDisposable
         }
     }
 
-    // Fences a canceled write. Returns its result if the cancellation came too late.
+    // Fences a canceled write, so that the write can't be applied later. Returns the result if the write was already
+    // applied.
     private async ValueTask<WriteResult> SettleAsync(WriteOptions numbered, CancellationToken cancellation)
     {
         try
@@ -438,12 +449,13 @@ public sealed class GraftClient : IAsyncDisposable
         }
         catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced)
         {
-            throw new OperationCanceledException("The write was cancelled. It has no effect.", fenced, cancellation);
+            throw new OperationCanceledException("The write was canceled. Nothing was applied.", fenced, cancellation);
         }
         catch (RejectedException rejected)
         {
             throw new UnknownOutcomeException(
-                $"The write was cancelled, and the group couldn't be asked what became of it. {rejected.Message}",
+                "The write was canceled, but the outcome is unknown, because the request to resolve it failed. "
+                    + $"{rejected.Message}",
                 new WriteId(default, numbered.Session, numbered.Sequence)
             );
         }

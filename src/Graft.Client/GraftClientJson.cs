@@ -13,11 +13,12 @@ namespace Graft.Client;
 public static class GraftClientJson
 {
     private const string Reflection =
-        "JSON by reflection. Where code is trimmed or compiled ahead, call WriteAsync and QueryAsync with bytes.";
+        "Uses reflection-based JSON serialization. In trimmed or AOT-compiled applications, call WriteAsync and "
+        + "QueryAsync with bytes instead.";
 
     /// <summary>
-    /// Replicates a command and returns the state machine's result. The command takes effect only once, even if it has
-    /// to be sent several times.
+    /// Replicates a command and returns the state machine's result. The command is applied at most once, even if the
+    /// client has to resend the request.
     /// </summary>
     /// <param name="client">The client.</param>
     /// <param name="command">The command.</param>
@@ -72,7 +73,7 @@ public static class GraftClientJson
     {
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(query, JsonSerializerOptions.Web);
-        QueryResult answered = await client.QueryAsync(bytes, consistency, timeout, cancellation);
-        return JsonSerializer.Deserialize<TAnswer>(answered.Answer.Span, JsonSerializerOptions.Web)!;
+        QueryResult result = await client.QueryAsync(bytes, consistency, timeout, cancellation);
+        return JsonSerializer.Deserialize<TAnswer>(result.Answer.Span, JsonSerializerOptions.Web)!;
     }
 }

@@ -3,13 +3,13 @@ using Graft.Network;
 namespace Graft.Client;
 
 /// <summary>
-/// Discovers the leader and sends it requests, retrying until the outcome is known or the deadline passes.
+/// Discovers the leader and sends requests to that node, retrying until the outcome is known or the deadline passes.
 /// </summary>
 internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Nodes nodes)
 {
     /// <summary>
-    /// The number of consecutive redirects that are followed without a delay. More than that means that the nodes
-    /// disagree about the leader (bug museum, L09).
+    /// The number of consecutive redirects that are followed without a delay. More redirects mean that the nodes
+    /// disagree about the leader (regression test L09 in the bug museum).
     /// </summary>
     private const int RedirectsMax = 3;
 
@@ -17,8 +17,8 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
     private readonly SharedRun<Discovery> _discovering = new();
 
-    /// <summary>A description of what the last leader discovery found.</summary>
-    internal string Why { get; private set; } = "Nobody has answered yet.";
+    /// <summary>The reason that the last failed discovery found no leader, for use in error messages.</summary>
+    internal string Why { get; private set; } = "No node has responded yet.";
 
     /// <summary>
     /// Why the last discovery found no leader: <see cref="RejectReason.NoQuorum"/> if a member reports that none can be
@@ -30,12 +30,12 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// <summary>Sends a call to the leader.</summary>
     /// <param name="method">The RPC method.</param>
     /// <param name="body">
-    /// Creates the request body. Its argument is true if the request goes directly to the leader.
+    /// Creates the request body. The argument is true if the request goes directly to the leader.
     /// </param>
     /// <param name="name">
-    /// Identifies the write. Without a session, the request is not resent once it may have taken effect.
+    /// Identifies the write. Without a session, a request that may have taken effect is not resent.
     /// </param>
-    /// <param name="patience">The timeout for one attempt.</param>
+    /// <param name="attemptTimeout">The timeout for one attempt.</param>
     /// <param name="deadline">The deadline for all attempts together.</param>
     /// <param name="cancellation">Cancels the call.</param>
     /// <exception cref="RejectedException">The request had no effect.</exception>
@@ -44,7 +44,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         ushort method,
         Func<bool, byte[]> body,
         WriteId name,
-        TimeSpan patience,
+        TimeSpan attemptTimeout,
         Deadline deadline,
         CancellationToken cancellation
     )
@@ -80,7 +80,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
                     method,
                     options.Group,
                     body(route.IsDirect),
-                    deadline.AttemptTimeout(patience),
+                    deadline.AttemptTimeout(attemptTimeout),
                     cancellation
                 )
             );
@@ -112,14 +112,14 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             }
 
             redirects = 0;
-            TimeSpan drawn = nodes.NextDelay(pause);
-            await deadline.PauseAsync(attempt.RetryAfter > drawn ? attempt.RetryAfter : drawn, cancellation);
+            TimeSpan delay = nodes.NextDelay(pause);
+            await deadline.PauseAsync(attempt.RetryAfter > delay ? attempt.RetryAfter : delay, cancellation);
         }
 
         throw fate.GiveUp(options.Group, name);
     }
 
-    /// <summary>Queries the nodes one after another until one knows the group's leader.</summary>
+    /// <summary>Queries the nodes one at a time until one of them knows the group's leader.</summary>
     /// <returns>Null if the deadline passed first.</returns>
     internal async ValueTask<Discovery?> DiscoverAsync(Deadline deadline, CancellationToken cancellation)
     {
@@ -144,7 +144,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// </exception>
     internal void ThrowIfForeign(WriteFate? fate = null)
     {
-        if (nodes.OnlyForeign is { } foreign && fate is null or { MayBeDone: false })
+        if (nodes.PermanentRejection is { } foreign && fate is null or { MayBeDone: false })
         {
             throw new RejectedException(foreign.Reason, foreign.Message);
         }
@@ -160,15 +160,15 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         // Yield, so that discovery doesn't run under the lock that joining callers take.
         await Task.Yield();
         GroupInfo? best = null;
-        LeaderRoute? detour = null;
+        LeaderRoute? indirectRoute = null;
         NodeLine? leaderless = null;
-        List<string> silent = [];
+        List<string> errors = [];
         foreach (NodeLine line in nodes.Candidates())
         {
-            (GroupInfo? answer, string why) = await DescribeAsync(line);
-            if (answer is not { } info)
+            (GroupInfo? response, string error) = await DescribeAsync(line);
+            if (response is not { } info)
             {
-                silent.Add(why);
+                errors.Add(error);
                 continue;
             }
 
@@ -186,7 +186,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             }
 
             // We can't reach the leader directly, but this node may be able to.
-            detour ??= new LeaderRoute(line, IsDirect: false);
+            indirectRoute ??= new LeaderRoute(line, IsDirect: false);
         }
 
         if (best is null)
@@ -194,7 +194,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             nodes.RestoreSeeds();
         }
 
-        if (detour is not null)
+        if (indirectRoute is not null)
         {
             NoLeaderReason = RejectReason.None;
         }
@@ -202,21 +202,21 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         {
             (NoLeaderReason, Why) = await QueryReasonAsync(leaderless);
         }
-        else if (silent.Count > 0)
+        else if (errors.Count > 0)
         {
             // Include the last errors of nodes that are in back-off, because they still apply.
             (NoLeaderReason, Why) = (
                 RejectReason.TimedOut,
-                string.Join(" ", nodes.Failures() is { Length: > 0 } all ? all : silent)
+                string.Join(" ", nodes.Failures() is { Length: > 0 } all ? all : errors)
             );
         }
 
-        return new Discovery(best, detour);
+        return new Discovery(best, indirectRoute);
     }
 
     private async ValueTask<(RejectReason Lack, string Why)> QueryReasonAsync(NodeLine line)
     {
-        string unknown = $"{line.Name} knows of no leader of {options.Group}.";
+        string unknown = $"{line.Name} has no known leader for group {options.Group}.";
         try
         {
             CallReply reply = await line.CallAsync(
@@ -239,7 +239,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
     private async ValueTask<(GroupInfo? Info, string Why)> DescribeAsync(NodeLine line)
     {
-        string why;
+        string error;
         try
         {
             CallReply reply = await line.CallAsync(
@@ -254,16 +254,16 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
                 return (info, "");
             }
 
-            why = FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+            error = FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
                 ? $"{line.Name}: {failure.Text}"
-                : $"{line.Name} didn't describe {options.Group} (status {reply.Status:x}).";
+                : $"{line.Name} failed to describe group {options.Group} (status {reply.Status:x}).";
         }
         catch (CallException failure)
         {
-            why = failure.Message;
+            error = failure.Message;
         }
 
         nodes.RecordFailure(line);
-        return (null, why);
+        return (null, error);
     }
 }

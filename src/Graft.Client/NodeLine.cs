@@ -3,9 +3,9 @@ using Graft.Network;
 
 namespace Graft.Client;
 
-/// <summary>A channel to one node, with its reconnect back-off.</summary>
+/// <summary>A connection to one node, which reconnects with back-off.</summary>
 /// <remarks>
-/// A seed's channel accepts whichever node responds at the address, and is bound to that node from then on.
+/// A connection to a seed address accepts whichever node responds there, and is bound to that node from then on.
 /// </remarks>
 internal sealed class NodeLine : IAsyncDisposable
 {
@@ -16,10 +16,10 @@ internal sealed class NodeLine : IAsyncDisposable
     private readonly TimeProvider _time;
     private NodeId? _node;
     private NodeAddress _address;
-    private NodeAddress? _other;
+    private NodeAddress? _alternativeAddress;
     private long _failedAt;
     private TimeSpan _pause;
-    private string _whyFailed = "";
+    private string _lastError = "";
 
     internal NodeLine(Nodes nodes, NodeId? node, NodeAddress address, BackOff backOff, TimeProvider time)
     {
@@ -51,8 +51,8 @@ internal sealed class NodeLine : IAsyncDisposable
     }
 
     /// <summary>
-    /// The reason that this node is no longer used: it belongs to another cluster or rejects this client's credential.
-    /// Null otherwise.
+    /// The error to report if this node is no longer used, because the node belongs to another cluster or rejects this
+    /// client's credential. Null otherwise.
     /// </summary>
     internal RejectedException? Foreign { get; private set; }
 
@@ -87,28 +87,28 @@ internal sealed class NodeLine : IAsyncDisposable
         }
     }
 
-    /// <summary>The error of the last connection attempt, or null if it didn't fail.</summary>
-    internal string? WhyFailed
+    /// <summary>The error of the last connection attempt, or null if that attempt didn't fail.</summary>
+    internal string? LastConnectError
     {
         get
         {
             lock (_gate)
             {
-                return _pause > TimeSpan.Zero ? _whyFailed : null;
+                return _pause > TimeSpan.Zero ? _lastError : null;
             }
         }
     }
 
     internal bool IsUsable => Foreign is null && (IsOpen || NotBefore == TimeSpan.Zero);
 
-    /// <summary>Records an alternative address for the node. The current address is kept until it fails.</summary>
+    /// <summary>Records an alternative address for the node, to try after the current address fails.</summary>
     internal void Suggest(NodeAddress address)
     {
         lock (_gate)
         {
             if (address != _address)
             {
-                _other = address;
+                _alternativeAddress = address;
             }
         }
     }
@@ -125,7 +125,7 @@ internal sealed class NodeLine : IAsyncDisposable
 
     private async Task<CallConnection> OpenAsync()
     {
-        // Yield to leave the channel's lock, because the code below takes other locks.
+        // Yield so that the code below, which takes other locks, doesn't run under the lock of CallLine.
         await Task.Yield();
         try
         {
@@ -179,10 +179,10 @@ internal sealed class NodeLine : IAsyncDisposable
                 _ => Foreign,
             };
 
-            (_failedAt, _pause, _whyFailed) = (_time.GetTimestamp(), _nodes.NextDelay(_backOff), failure.Message);
-            if (_other is { } other)
+            (_failedAt, _pause, _lastError) = (_time.GetTimestamp(), _nodes.NextDelay(_backOff), failure.Message);
+            if (_alternativeAddress is { } other)
             {
-                (_address, _other) = (other, _address);
+                (_address, _alternativeAddress) = (other, _address);
             }
         }
     }

@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft.Client;
 
-/// <summary>The known nodes: first the seeds, then the nodes that they report. Keeps one channel per node.</summary>
+/// <summary>The nodes that the client knows: first the seeds, then the members that the seeds report. Keeps one channel per node.</summary>
 internal sealed class Nodes : IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -52,7 +52,7 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    /// <summary>The presumed leader, if it can currently be called.</summary>
+    /// <summary>The presumed leader, or null if no leader is known or the channel to the leader is currently unusable.</summary>
     internal NodeLine? Leader
     {
         get
@@ -68,11 +68,9 @@ internal sealed class Nodes : IAsyncDisposable
     internal Credential? Credential => _options.Credential;
 
     /// <summary>
-    /// The error if no usable node is left because all belong to another cluster or reject this client's credential;
-    /// otherwise null. One rejected credential is enough if the other nodes are unreachable, because waiting won't fix
-    /// a wrong password.
+    /// The error to report if every node belongs to another cluster or rejects this client's credentials; otherwise null. One authentication failure is enough if the other nodes are unreachable, because waiting won't fix a wrong password.
     /// </summary>
-    internal RejectedException? OnlyForeign
+    internal RejectedException? PermanentRejection
     {
         get
         {
@@ -92,7 +90,7 @@ internal sealed class Nodes : IAsyncDisposable
     {
         lock (_gate)
         {
-            return [.. _nodes.Values.Concat(_seeds).Select(static line => line.WhyFailed).OfType<string>()];
+            return [.. _nodes.Values.Concat(_seeds).Select(static line => line.LastConnectError).OfType<string>()];
         }
     }
 
@@ -144,7 +142,7 @@ internal sealed class Nodes : IAsyncDisposable
     /// Creates the ID of a single-write session with the given lifetime. Returns null if no node has reported the
     /// session clock yet.
     /// </summary>
-    internal WriteOptions? NameSingle(TimeSpan lifetime)
+    internal WriteOptions? CreateSingleWriteId(TimeSpan lifetime)
     {
         lock (_gate)
         {
@@ -172,8 +170,7 @@ internal sealed class Nodes : IAsyncDisposable
 
     /// <summary>Registers a newly established connection.</summary>
     /// <returns>
-    /// Null if the connection may be used. Otherwise the reason: the seeds belong to different clusters, and another
-    /// cluster responded first.
+    /// Null if the connection may be used. Otherwise an error message: the node belongs to a different cluster, for example because the seeds span several clusters and another one responded first.
     /// </returns>
     internal string? OnConnected(NodeLine line, Welcome welcome)
     {
@@ -182,7 +179,7 @@ internal sealed class Nodes : IAsyncDisposable
             _cluster = _cluster.Value == 0 ? welcome.Cluster : _cluster;
             if (_cluster != welcome.Cluster)
             {
-                return $"{line.Address} belongs to cluster {welcome.Cluster}, not to {_cluster}.";
+                return $"{line.Address} belongs to cluster {welcome.Cluster}, but cluster {_cluster} was expected.";
             }
 
             if (!_seeds.Remove(line))
@@ -240,8 +237,7 @@ internal sealed class Nodes : IAsyncDisposable
                 }
                 else if (!_seeds.Exists(seed => seed.Address == address))
                 {
-                    // A seed's handshake will identify its node, so a second channel to that address would only
-                    // duplicate the connection.
+                    // Addresses of seeds are skipped. The handshake will identify the node behind a seed, so a second channel would only duplicate the connection.
                     _nodes.Add(node, NewLine(node, address));
                 }
             }
@@ -267,7 +263,7 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops treating a node as the leader, because it isn't or doesn't respond.</summary>
+    /// <summary>Stops treating a node as the leader, because the node is not the leader or doesn't respond.</summary>
     internal void NotLeader(NodeLine line)
     {
         lock (_gate)
@@ -337,7 +333,7 @@ internal sealed class Nodes : IAsyncDisposable
         _closing.Add(CloseSoonAsync(line));
     }
 
-    // Yield first, because the caller that is opening the channel is still waiting for it.
+    // Yield first, because the caller is still in the middle of opening this channel.
     private static async Task CloseSoonAsync(NodeLine line)
     {
         await Task.Yield();

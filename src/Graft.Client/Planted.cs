@@ -1,12 +1,10 @@
 namespace Graft.Client;
 
 /// <summary>
-/// Known real-world client bugs that can be injected for mutation testing, and that the whole-node simulator must
-/// detect (docs/internals/simulation.md).
+/// Switches that inject known real-world client bugs for mutation testing. The whole-node simulator must detect each bug (docs/internals/simulation.md).
 /// </summary>
 /// <remarks>
-/// A build injects at most one (<c>-p:PlantedBug=NAME</c>), and such a build cannot be packed. The codes identify
-/// entries in the catalog of known bugs (the "bug museum").
+/// A build injects at most one bug (<c>-p:PlantedBug=NAME</c>), and such a build cannot be packed. Codes such as I01 refer to the catalog of known bugs in docs/internals/museum.md.
 /// </remarks>
 internal static partial class Planted
 {

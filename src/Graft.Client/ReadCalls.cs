@@ -5,42 +5,40 @@ using Graft.Network;
 namespace Graft.Client;
 
 /// <summary>
-/// Sends reads to any node that can serve them. A read changes nothing, so it can be retried on any node.
+/// Sends each read to a node that can serve it. Reads have no side effects, so they can be retried on any node.
 /// </summary>
 internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls leader)
 {
     /// <exception cref="ReadFailedException">
-    /// No node served the read in time; or the entry that it had to see was lost
-    /// (<see cref="RejectReason.Superseded"/>); or the only node that can serve it has been unreachable for
-    /// <see cref="ClientOptions.AttemptTimeout"/> (<see cref="RejectReason.NotLeader"/>).
+    /// No node served the read in time; or the entry that the read had to observe was lost (<see cref="RejectReason.Superseded"/>); or the only node that can serve the read has been unreachable for <see cref="ClientOptions.AttemptTimeout"/> (<see cref="RejectReason.NotLeader"/>).
     /// </exception>
     /// <exception cref="OverloadedException">The last node tried was overloaded.</exception>
     /// <exception cref="QueryFailedException">The application rejected the query.</exception>
     /// <exception cref="RejectedException">
-    /// The group rejected the request as invalid, or only another cluster responded.
+    /// The group rejected the request as invalid or unauthorized, or only nodes of another cluster responded.
     /// </exception>
     internal async ValueTask<QueryResult> ReadAsync(ReadCall call, Deadline deadline, CancellationToken cancellation)
     {
         byte[] body = call.Encode();
         BackOff pause = nodes.NewBackOff();
-        GraftException last = new ReadFailedException(RejectReason.TimedOut, "Nobody has answered.");
+        GraftException last = new ReadFailedException(RejectReason.TimedOut, "No node responded.");
         if (!nodes.HasLearned)
         {
             await leader.DiscoverAsync(deadline, cancellation);
         }
 
         NodeId? only = call.Consistency.Node;
-        TimeSpan? missedSince = null;
+        TimeSpan? unreachableSince = null;
         while (!deadline.IsOver && !nodes.IsDisposed)
         {
             foreach (NodeLine line in nodes.Candidates(only))
             {
                 TimeSpan half = deadline.Left / 2;
-                TimeSpan patience = half > options.AttemptTimeout ? half : options.AttemptTimeout;
-                patience =
-                    leader.NoLeaderReason == RejectReason.NoQuorum && options.OutagePatience < patience
+                TimeSpan timeout = half > options.AttemptTimeout ? half : options.AttemptTimeout;
+                timeout =
+                    leader.NoLeaderReason == RejectReason.NoQuorum && options.OutagePatience < timeout
                         ? options.OutagePatience
-                        : patience;
+                        : timeout;
                 CallReply reply;
                 try
                 {
@@ -48,7 +46,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                         CallMethod.Read,
                         options.Group,
                         body,
-                        deadline.AttemptTimeout(patience),
+                        deadline.AttemptTimeout(timeout),
                         cancellation
                     );
                 }
@@ -57,8 +55,8 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                     nodes.RecordFailure(line);
 
                     // If the request was sent, the node was reachable.
-                    missedSince = failure is CallUnansweredException ? null : missedSince;
-                    missedSince ??= deadline.Elapsed;
+                    unreachableSince = failure is CallUnansweredException ? null : unreachableSince;
+                    unreachableSince ??= deadline.Elapsed;
                     last = new ReadFailedException(RejectReason.TimedOut, failure.Message);
                     continue;
                 }
@@ -69,26 +67,26 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                     continue;
                 }
 
-                missedSince = null;
+                unreachableSince = null;
                 if (reply.Status == ReplyStatus.Done && ReadReply.TryRead(reply.Body, out QueryResult result))
                 {
                     nodes.RecordSuccess(line);
                     return result;
                 }
 
-                last = WhyNot(line, reply);
+                last = ToException(line, reply);
                 if (deadline.IsOver)
                 {
                     break;
                 }
             }
 
-            missedSince ??= deadline.Elapsed;
-            if (only is { } lost && deadline.Elapsed - missedSince >= options.AttemptTimeout)
+            unreachableSince ??= deadline.Elapsed;
+            if (only is { } requiredNode && deadline.Elapsed - unreachableSince >= options.AttemptTimeout)
             {
                 throw new ReadFailedException(
                     RejectReason.NotLeader,
-                    $"Only {lost} can answer this, and it can't be reached. {last.Message}"
+                    $"Only {requiredNode} can serve this read, but that node is unreachable. {last.Message}"
                 );
             }
 
@@ -103,9 +101,9 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                 break;
             }
 
-            TimeSpan drawn = nodes.NextDelay(pause);
+            TimeSpan delay = nodes.NextDelay(pause);
             TimeSpan retryAfter = (last as OverloadedException)?.RetryAfter ?? TimeSpan.Zero;
-            await deadline.PauseAsync(retryAfter > drawn ? retryAfter : drawn, cancellation);
+            await deadline.PauseAsync(retryAfter > delay ? retryAfter : delay, cancellation);
 
             // All known nodes have been tried, so look for new ones.
             if (!deadline.IsOver)
@@ -117,7 +115,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         throw last;
     }
 
-    private static GraftException WhyNot(NodeLine line, CallReply reply)
+    private static GraftException ToException(NodeLine line, CallReply reply)
     {
         if (reply.Status == ReplyStatus.QueryFailed)
         {
@@ -136,7 +134,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         {
             return new ReadFailedException(
                 RejectReason.TimedOut,
-                $"{line.Name} failed to answer (status {reply.Status:x})."
+                $"{line.Name} failed to serve the read (status {reply.Status:x})."
             );
         }
 

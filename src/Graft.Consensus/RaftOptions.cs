@@ -37,7 +37,7 @@ public sealed class RaftOptions
     public TimeSpan? HeartbeatInterval { get; init; }
 
     /// <summary>
-    /// The maximum clock drift, in thousandths, from 0 to 500. Leases allow for it on both leader and follower.
+    /// The maximum clock drift, in thousandths, from 0 to 500. Leases allow for this drift on both leader and follower.
     /// </summary>
     /// <remarks>
     /// The default of 10 is a hundred times the drift of an undisciplined quartz clock, and shortens a lease by 2%.
@@ -45,7 +45,7 @@ public sealed class RaftOptions
     public int ClockDriftPerMille { get; init; } = 10;
 
     /// <summary>
-    /// The maximum encoded size of the entries in one append, in bytes. A larger entry is sent on its own.
+    /// The maximum encoded size of the entries in one append, in bytes. A larger entry is sent alone.
     /// </summary>
     public int MessageBytesMax { get; init; } = 1 << 20;
 
@@ -65,8 +65,7 @@ public sealed class RaftOptions
     public int WindowEntriesMax { get; init; } = 65_536;
 
     /// <summary>
-    /// The maximum encoded size of an entry, in bytes. It must fit in a transport frame, or such an entry would block
-    /// all of its leader's commits.
+    /// The maximum encoded size of an entry, in bytes. An entry of this size must fit in a transport frame, because an entry that can't be sent blocks all later commits.
     /// </summary>
     public int EntryBytesMax { get; init; } = 8 << 20;
 
@@ -95,8 +94,7 @@ public sealed class RaftOptions
     public TimeSpan? SnapshotStallTimeout { get; init; }
 
     /// <summary>
-    /// How long a disk write may be outstanding on the leader before it transfers leadership. Defaults to two election
-    /// timeouts.
+    /// How long a disk write may be outstanding before the leader transfers leadership. Defaults to two election timeouts.
     /// </summary>
     public TimeSpan? DiskStallTimeout { get; init; }
 
@@ -116,19 +114,17 @@ public sealed class RaftOptions
     internal TimeSpan DiskStall => DiskStallTimeout ?? ElectionTimeout * 2;
 
     /// <summary>
-    /// A wake-up that is later than requested by more than this counts as a process pause, which invalidates the lease.
+    /// The longest tolerated wake-up delay. A longer delay counts as a process pause, which invalidates the lease.
     /// </summary>
     internal TimeSpan PauseBound => Fraction(4);
 
     /// <summary>
-    /// The lease duration: how long after a round was sent its quorum can't help elect another leader. This is T on the
-    /// fastest follower clock, measured on the slowest leader clock. T is the shortest election timeout of any voter,
-    /// because each voter waits only for its own.
+    /// The lease duration: how long after a heartbeat round was sent the voters that confirmed the round can't help elect another leader. This is T on the fastest follower clock, measured on the slowest leader clock. T is the shortest election timeout of any voter, because each voter waits only for its own timeout.
     /// </summary>
     internal TimeSpan LeaseOf(TimeSpan shortest) =>
         new(shortest.Ticks * (1000 - ClockDriftPerMille) / (1000 + ClockDriftPerMille));
 
-    /// <summary>Validates the options. Every core calls this when it is created.</summary>
+    /// <summary>Validates the options. The <see cref="RaftCore"/> constructor calls this method.</summary>
     /// <exception cref="ArgumentException">
     /// A value is out of range. The message names the option and its valid range.
     /// </exception>
@@ -136,39 +132,39 @@ public sealed class RaftOptions
     {
         Require(
             ElectionTimeout > TimeSpan.Zero && ElectionTimeout < TimeSpan.FromDays(1),
-            $"ElectionTimeout ({ElectionTimeout}) must be above 0 and below a day."
+            $"ElectionTimeout ({ElectionTimeout}) must be positive and less than one day."
         );
         Require(
             Incarnation > Incarnation.Unknown,
-            $"Incarnation ({Incarnation}) must be 1 or more: zero means that it isn't known."
+            $"Incarnation ({Incarnation}) must be at least 1. Zero is reserved for an unknown incarnation."
         );
         Require(
             Heartbeat > TimeSpan.Zero && Heartbeat <= ElectionTimeout / 5,
-            $"HeartbeatInterval ({Heartbeat}) must be above 0 and at most a fifth of ElectionTimeout ({ElectionTimeout}), or one lost packet starts an election."
+            $"HeartbeatInterval ({Heartbeat}) must be positive and at most one fifth of ElectionTimeout ({ElectionTimeout}), so that a lost packet does not trigger an election."
         );
         Require(
             ClockDriftPerMille is >= 0 and <= 500,
-            $"ClockDriftPerMille ({ClockDriftPerMille}) must lie in 0..500."
+            $"ClockDriftPerMille ({ClockDriftPerMille}) must be between 0 and 500."
         );
-        Require(MessageBytesMax > 0, $"MessageBytesMax ({MessageBytesMax}) must be above 0.");
-        Require(MessageEntriesMax > 0, $"MessageEntriesMax ({MessageEntriesMax}) must be above 0.");
-        Require(WindowMessagesMax > 0, $"WindowMessagesMax ({WindowMessagesMax}) must be above 0.");
-        Require(WindowBytesMax > 0, $"WindowBytesMax ({WindowBytesMax}) must be above 0.");
-        Require(WindowEntriesMax > 0, $"WindowEntriesMax ({WindowEntriesMax}) must be above 0.");
-        Require(EntryBytesMax > 0, $"EntryBytesMax ({EntryBytesMax}) must be above 0.");
+        Require(MessageBytesMax > 0, $"MessageBytesMax ({MessageBytesMax}) must be positive.");
+        Require(MessageEntriesMax > 0, $"MessageEntriesMax ({MessageEntriesMax}) must be positive.");
+        Require(WindowMessagesMax > 0, $"WindowMessagesMax ({WindowMessagesMax}) must be positive.");
+        Require(WindowBytesMax > 0, $"WindowBytesMax ({WindowBytesMax}) must be positive.");
+        Require(WindowEntriesMax > 0, $"WindowEntriesMax ({WindowEntriesMax}) must be positive.");
+        Require(EntryBytesMax > 0, $"EntryBytesMax ({EntryBytesMax}) must be positive.");
         Require(
             UncommittedBytesMax >= EntryBytesMax,
-            $"UncommittedBytesMax ({UncommittedBytesMax}) must be at least EntryBytesMax ({EntryBytesMax}), or that entry could never be proposed."
+            $"UncommittedBytesMax ({UncommittedBytesMax}) must be at least EntryBytesMax ({EntryBytesMax}), so that an entry of the maximum size can be proposed."
         );
         Require(
             UncommittedEntriesMax is > 0 and <= 1 << 24,
-            $"UncommittedEntriesMax ({UncommittedEntriesMax}) must lie in 1..{1 << 24}."
+            $"UncommittedEntriesMax ({UncommittedEntriesMax}) must be between 1 and {1 << 24}."
         );
-        Require(ReadsPendingMax > 0, $"ReadsPendingMax ({ReadsPendingMax}) must be above 0.");
-        Require(NoticeDelay >= TimeSpan.Zero, $"CommitNoticeDelay ({NoticeDelay}) must be 0 or more.");
-        Require(SnapshotStall > TimeSpan.Zero, $"SnapshotStallTimeout ({SnapshotStall}) must be above 0.");
-        Require(RestAfter is null || RestAfter >= TimeSpan.Zero, $"RestAfter ({RestAfter}) must be 0 or more.");
-        Require(DiskStall > TimeSpan.Zero, $"DiskStallTimeout ({DiskStall}) must be above 0.");
+        Require(ReadsPendingMax > 0, $"ReadsPendingMax ({ReadsPendingMax}) must be positive.");
+        Require(NoticeDelay >= TimeSpan.Zero, $"CommitNoticeDelay ({NoticeDelay}) must not be negative.");
+        Require(SnapshotStall > TimeSpan.Zero, $"SnapshotStallTimeout ({SnapshotStall}) must be positive.");
+        Require(RestAfter is null || RestAfter >= TimeSpan.Zero, $"RestAfter ({RestAfter}) must not be negative.");
+        Require(DiskStall > TimeSpan.Zero, $"DiskStallTimeout ({DiskStall}) must be positive.");
     }
 
     // Runs for every input. Divide the ticks, because TimeSpan's division uses a double and would dominate the cost.

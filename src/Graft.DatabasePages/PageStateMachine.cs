@@ -8,9 +8,7 @@ namespace Graft.DatabasePages;
 /// application's transactions.
 /// </summary>
 /// <remarks>
-/// Every node, including the one that runs the application, keeps a private copy of the databases. The application's
-/// files are created from it at each start. The copy is thus identical on all nodes, even if the application dies
-/// mid-transaction (docs/internals/pages.md).
+/// Every node, including the one that runs the application, keeps a private copy of the databases. The application's files are created from that copy at each start. The copy is thus identical on all nodes, even if the application dies mid-transaction (docs/internals/pages.md).
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     : IDiskStateMachine,
@@ -30,10 +28,10 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <inheritdoc cref="PageStore.IsDiscarded"/>
     internal bool IsDiscarded => _store is { IsDiscarded: true };
 
-    /// <summary>The latest run. Must be read in the state machine's turn.</summary>
+    /// <summary>The latest run. Must not be read concurrently with other calls to the state machine, so use <see cref="GraftGroup.VisitAsync"/>.</summary>
     internal LastRun Run => _catalog.Run;
 
-    private PageStore Store => _store ?? throw new InvalidOperationException("The copy isn't open.");
+    private PageStore Store => _store ?? throw new InvalidOperationException("The page store is not open.");
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
@@ -52,19 +50,19 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         {
             LogIndex index = batch.At(i).Index;
             PageCommand? command = PageCommand.TryRead(batch[i]);
-            PageAnswer answer = _catalog.Apply(command, index.Value);
-            if (answer.Verdict == PageVerdict.Done)
+            PageAnswer result = _catalog.Apply(command, index.Value);
+            if (result.Verdict == PageVerdict.Done)
             {
                 Store.Add(index, batch[i]);
             }
-            else if (answer.IsDropped)
+            else if (result.IsDropped)
             {
                 // Journal the drop, because the catalog is rebuilt from the journal after a restart and must match that
                 // of other nodes.
                 Store.Add(index, command!.Value.EncodeDrop());
             }
 
-            batch.Answer(i, answer.Encode());
+            batch.Answer(i, result.Encode());
         }
 
         return default;
@@ -98,8 +96,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Accepts commands that discard a transaction's parts even on a full disk, because those parts may be what fills
-    /// it.
+    /// Accepts commands that discard a transaction's parts even on a full disk, because those parts may have filled the disk.
     /// </summary>
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
@@ -138,7 +135,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Captures the current state of the databases, to create files from. Must be called in the state machine's turn.
+    /// Captures the current state of the databases, to create the application's files from. Must not run concurrently with other calls to the state machine.
     /// </summary>
     internal PageSource OpenSource()
     {

@@ -20,7 +20,7 @@ internal sealed class DetachedEntityTracker
     internal static DetachedEntityTracker Of(DbContext context)
     {
         // Skip shared-type entities, whose entry cannot be found from the instance alone.
-        var forgotten = new DetachedEntityTracker(
+        var tracker = new DetachedEntityTracker(
             context,
             [
                 .. context
@@ -30,7 +30,7 @@ internal sealed class DetachedEntityTracker
             ]
         );
         context.ChangeTracker.Clear();
-        return forgotten;
+        return tracker;
     }
 
     /// <summary>Verifies that each entity is either unchanged or has been attached to the context again.</summary>
@@ -43,14 +43,13 @@ internal sealed class DetachedEntityTracker
             if (entry.State == EntityState.Detached && FindChange(entry.CurrentValues, values) is { } changed)
             {
                 throw new InvalidOperationException(
-                    $"The function has changed {entry.Metadata.DisplayName()}.{changed.Name} of an entity that was "
-                        + "loaded before the transaction. This change wouldn't be saved. Load the entity in the function."
+                    $"The transaction function modified {entry.Metadata.DisplayName()}.{changed.Name} on an entity that was loaded before the transaction started, so the change would not be saved. Load the entity inside the function."
                 );
             }
         }
     }
 
-    // Skip shadow properties, whose values existed only in the change tracker and were cleared with it.
+    // Skip shadow properties, whose values existed only in the change tracker and were lost when it was cleared.
     private static IProperty? FindChange(PropertyValues now, PropertyValues before) =>
         before.Properties.FirstOrDefault(property =>
             !property.IsShadowProperty() && !property.GetValueComparer().Equals(now[property], before[property])

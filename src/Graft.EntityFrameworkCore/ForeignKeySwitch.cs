@@ -5,8 +5,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// The pragma that disables foreign key enforcement while tables are dropped. It is sent in the same request as the
-/// drops, and the server checks all keys at the end of that request.
+/// The pragma that disables foreign key enforcement while tables are dropped. The pragma is sent in the same request as the drops, and the server checks all keys at the end of that request.
 /// </summary>
 internal static class ForeignKeySwitch
 {
@@ -21,8 +20,7 @@ internal static class ForeignKeySwitch
     internal static bool Is(MigrationCommand command) => command.CommandText.AsSpan().Trim() is Off or On;
 
     /// <summary>
-    /// Re-enables enforcement after a failure. The connection remembers the pragma, and the statement that would have
-    /// restored it never ran.
+    /// Re-enables enforcement after a failure. The connection remembers the setting, and the statement that would have re-enabled enforcement never ran.
     /// </summary>
     /// <param name="connection">An open connection.</param>
     internal static void TurnOn(IRelationalConnection connection)

@@ -8,8 +8,7 @@ using Microsoft.EntityFrameworkCore.Update;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// A batch of row changes saved as one sequenced write. The server rolls back the whole batch if a statement fails or
-/// misses its row. The batch therefore needs no transaction, and takes effect once even if its response is lost.
+/// A batch of row changes saved as one write with a sequence number. The server rolls back the whole batch if a statement fails or changes an unexpected number of rows. The batch therefore needs no transaction, and is applied exactly once even if the response is lost.
 /// </summary>
 internal sealed class GraftBatch(
     ModificationCommandBatchFactoryDependencies dependencies,
@@ -20,7 +19,7 @@ internal sealed class GraftBatch(
     // A quarter of the maximum size of a write. A larger value is sent in a batch of its own.
     private const long ValueBytesMax = 16 << 20;
 
-    // Per statement: the number of rows that it must change, and the index of its command.
+    // Per statement: the expected number of changed rows, and the index of the command that the statement belongs to.
     private readonly List<int?> _expected = [];
     private readonly List<int> _owners = [];
 
@@ -29,7 +28,7 @@ internal sealed class GraftBatch(
     private long _valueBytes;
     private (int Statements, long Bytes) _before;
 
-    // A wrapper around the connection cannot pass on the expected row counts.
+    // A transaction is required if the connection is wrapped, because a wrapper cannot pass on the expected row counts.
     public override bool RequiresTransaction =>
         Dependencies.CurrentContext.Context.Database.GetDbConnection() is not GraftConnection;
 

@@ -178,7 +178,7 @@ internal sealed class GraftBatchExecutor(
         {
             try
             {
-                // Roll back even if the save was cancelled.
+                // Roll back even if the save was canceled.
                 await outer.RollbackToSavepointAsync(Savepoint, CancellationToken.None);
                 await outer.ReleaseSavepointAsync(Savepoint, CancellationToken.None);
             }

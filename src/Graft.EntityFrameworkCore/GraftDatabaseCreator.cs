@@ -88,7 +88,7 @@ internal sealed class GraftDatabaseCreator(
         {
             return base.EnsureCreated();
         }
-        catch (GraftSqlException failed) when (IsAlreadyExists(failed) && HasTables())
+        catch (GraftSqlException exception) when (IsAlreadyExists(exception) && HasTables())
         {
             return base.EnsureCreated();
         }
@@ -101,7 +101,7 @@ internal sealed class GraftDatabaseCreator(
         {
             return await base.EnsureCreatedAsync(cancellationToken);
         }
-        catch (GraftSqlException failed) when (IsAlreadyExists(failed))
+        catch (GraftSqlException exception) when (IsAlreadyExists(exception))
         {
             if (await HasTablesAsync(cancellationToken))
             {
@@ -115,17 +115,17 @@ internal sealed class GraftDatabaseCreator(
     /// <summary>Drops all tables. Returns false if there were none.</summary>
     public override bool EnsureDeleted()
     {
-        bool had = HasTables();
+        bool hadTables = HasTables();
         Delete();
-        return had;
+        return hadTables;
     }
 
     /// <inheritdoc cref="EnsureDeleted"/>
     public override async Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default)
     {
-        bool had = await HasTablesAsync(cancellationToken);
+        bool hadTables = await HasTablesAsync(cancellationToken);
         await DeleteAsync(cancellationToken);
-        return had;
+        return hadTables;
     }
 
     public override void Delete()
@@ -192,9 +192,9 @@ internal sealed class GraftDatabaseCreator(
         }
     }
 
-    // SQLite has no specific result code for a table that already exists.
-    private static bool IsAlreadyExists(GraftSqlException failed) =>
-        failed.Message.Contains("already exists", StringComparison.Ordinal);
+    // Match the message, because SQLite has no specific result code for a table that already exists.
+    private static bool IsAlreadyExists(GraftSqlException exception) =>
+        exception.Message.Contains("already exists", StringComparison.Ordinal);
 
     private void AppendDrop(StringBuilder drops, DbDataReader table) =>
         drops

@@ -59,8 +59,7 @@ public static class GraftDatabaseFacadeExtensions
         if (context.ChangeTracker.HasChanges())
         {
             throw new InvalidOperationException(
-                "The context has changes that aren't saved. Save them first, or make them in the function, which may "
-                    + "run several times."
+                "The context has unsaved changes. Save them before starting the transaction, or make them inside the transaction function, which may run more than once."
             );
         }
 
@@ -69,9 +68,9 @@ public static class GraftDatabaseFacadeExtensions
             function,
             async (run, cancellation) =>
             {
-                var forgotten = DetachedEntityTracker.Of(context);
+                var detached = DetachedEntityTracker.Of(context);
                 T result = await run(cancellation);
-                forgotten.ThrowIfChanged();
+                detached.ThrowIfChanged();
                 return result;
             },
             (_, cancellation) => strategy.HasTakenEffectAsync(cancellation),

@@ -52,8 +52,7 @@ public static class GraftDbContextOptionsBuilderExtensions
         if (connection is SqliteConnection)
         {
             throw new ArgumentException(
-                "UseGraft got a SqliteConnection, which opens a local file. Give it a GraftConnection or a connection "
-                    + "string such as Host=a:8080,b:8080,c:8080.",
+                "UseGraft does not support SqliteConnection, which opens a local file. Pass a GraftConnection or a connection string such as Host=a:8080,b:8080,c:8080.",
                 nameof(connection)
             );
         }
@@ -132,7 +131,7 @@ public static class GraftDbContextOptionsBuilderExtensions
     private static DbContextOptionsBuilder Use(
         DbContextOptionsBuilder builder,
         Func<GraftOptionsExtension, GraftOptionsExtension> change,
-        Action<GraftDbContextOptionsBuilder>? more
+        Action<GraftDbContextOptionsBuilder>? graftOptionsAction
     )
     {
         var infrastructure = (IDbContextOptionsBuilderInfrastructure)builder;
@@ -144,7 +143,7 @@ public static class GraftDbContextOptionsBuilderExtensions
                 builder.Options.FindExtension<CoreOptionsExtension>() ?? new CoreOptionsExtension()
             )
         );
-        more?.Invoke(new GraftDbContextOptionsBuilder(builder));
+        graftOptionsAction?.Invoke(new GraftDbContextOptionsBuilder(builder));
         return builder;
     }
 }

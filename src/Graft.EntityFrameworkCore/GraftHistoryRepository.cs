@@ -18,11 +18,11 @@ internal sealed class GraftHistoryRepository(HistoryRepositoryDependencies depen
     public override string GetCreateIfNotExistsScript() =>
         GetCreateScript().Replace("CREATE TABLE ", "CREATE TABLE IF NOT EXISTS ", StringComparison.Ordinal);
 
-    public override string GetBeginIfNotExistsScript(string migrationId) => throw NoCondition();
+    public override string GetBeginIfNotExistsScript(string migrationId) => throw IdempotentScriptsNotSupported();
 
-    public override string GetBeginIfExistsScript(string migrationId) => throw NoCondition();
+    public override string GetBeginIfExistsScript(string migrationId) => throw IdempotentScriptsNotSupported();
 
-    public override string GetEndIfScript() => throw NoCondition();
+    public override string GetEndIfScript() => throw IdempotentScriptsNotSupported();
 
     public override IMigrationsDatabaseLock AcquireDatabaseLock()
     {
@@ -44,10 +44,9 @@ internal sealed class GraftHistoryRepository(HistoryRepositoryDependencies depen
 
     protected override bool InterpretExistsResult(object? value) => value is long and not 0;
 
-    private static NotSupportedException NoCondition() =>
+    private static NotSupportedException IdempotentScriptsNotSupported() =>
         new(
-            "SQL of SQLite has no IF, so there are no idempotent scripts. Use 'dotnet ef database update' or a bundle "
-                + "('dotnet ef migrations bundle'): they apply what is missing."
+            "Idempotent migration scripts are not supported, because SQLite has no IF statement. Use 'dotnet ef database update' or a migration bundle ('dotnet ef migrations bundle'), which apply only the pending migrations."
         );
 
     private string Literal(string text) =>

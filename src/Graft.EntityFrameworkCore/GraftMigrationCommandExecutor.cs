@@ -9,8 +9,7 @@ using IsolationLevel = System.Data.IsolationLevel;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// Sends all commands of a migration as one write. The migration and its history row are thus atomic, so a killed
-/// migrator leaves nothing half done. It also never conflicts with the writes of a running application.
+/// Sends all commands of a migration as one write. The migration and the history row are thus atomic, so a killed migrator leaves no partial migration. A single write also never conflicts with the writes of a running application.
 /// </summary>
 internal sealed class GraftMigrationCommandExecutor(
     IExecutionStrategy strategy,
@@ -31,7 +30,7 @@ internal sealed class GraftMigrationCommandExecutor(
     )
     {
         ThrowIfInTransaction(migrationCommands, connection, executionState);
-        using TransactionScope apart = SuppressAmbient();
+        using TransactionScope scope = SuppressAmbient();
         return strategy.Execute(
             this,
             (_, self) => self.Run(migrationCommands, connection, executionState),
@@ -63,7 +62,7 @@ internal sealed class GraftMigrationCommandExecutor(
     )
     {
         ThrowIfInTransaction(migrationCommands, connection, executionState);
-        using TransactionScope apart = SuppressAmbient();
+        using TransactionScope scope = SuppressAmbient();
         return await strategy.ExecuteAsync(
             this,
             (_, self, cancellation) => self.RunAsync(migrationCommands, connection, executionState, cancellation),
@@ -94,8 +93,7 @@ internal sealed class GraftMigrationCommandExecutor(
         )
         {
             throw new NotSupportedException(
-                "This migration makes a table anew or has a command that can't run in a transaction, and the "
-                    + "application has begun one. Migrate without it: each migration takes effect as a whole anyway."
+                "This migration cannot run in a user-initiated transaction, because it rebuilds a table or contains a command that must run outside a transaction, or because retries on failure are enabled. Run the migration without a transaction; each migration is already atomic."
             );
         }
     }
@@ -200,13 +198,13 @@ internal sealed class GraftMigrationCommandExecutor(
         return (new MigrationCommand(sql.Build(text.ToString()), currentContext.Context, logger), end);
     }
 
-    // An application's SQL may lack its final semicolon or end in a comment.
+    // Terminates the command if necessary. An application's SQL may lack the final semicolon or end in a comment.
     private static void Append(StringBuilder text, string command)
     {
-        string own = command.TrimEnd();
-        text.Append(own);
-        int lastLine = own.LastIndexOf('\n') + 1;
-        bool isEnded = own.EndsWith(';') && !own.AsSpan(lastLine).Contains("--", StringComparison.Ordinal);
-        text.AppendLine(isEnded || own.Length == 0 ? "" : $"{Environment.NewLine};");
+        string trimmed = command.TrimEnd();
+        text.Append(trimmed);
+        int lastLine = trimmed.LastIndexOf('\n') + 1;
+        bool isEnded = trimmed.EndsWith(';') && !trimmed.AsSpan(lastLine).Contains("--", StringComparison.Ordinal);
+        text.AppendLine(isEnded || trimmed.Length == 0 ? "" : $"{Environment.NewLine};");
     }
 }

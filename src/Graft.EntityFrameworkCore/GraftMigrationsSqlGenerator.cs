@@ -6,9 +6,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// Generates migration SQL like the SQLite generator, but keeps each migration atomic. That generator rebuilds a table
-/// for many changes and disables foreign keys while it drops the old table. SQLite allows this only outside a
-/// transaction, which splits the migration into steps. This class moves the pragma to the start instead.
+/// Generates migration SQL like the SQLite generator, but keeps each migration atomic. For many schema changes, the SQLite generator rebuilds the table and disables foreign keys while dropping the old one. SQLite allows that only outside a transaction, which splits the migration into steps. This class moves the pragma to the start instead.
 /// </summary>
 internal sealed class GraftMigrationsSqlGenerator(
     MigrationsSqlGeneratorDependencies dependencies,

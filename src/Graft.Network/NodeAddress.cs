@@ -11,7 +11,7 @@ namespace Graft.Network;
 /// </param>
 /// <param name="Port">The port, from 1 to 65535. For listening, 0 lets the OS choose a port.</param>
 /// <remarks>
-/// An address is an attribute of a node, not its identity. Only the handshake establishes which node is at an address.
+/// An address does not identify a node. Only the handshake establishes which node is at an address.
 /// </remarks>
 public readonly record struct NodeAddress(string Host, int Port)
 {
@@ -64,11 +64,11 @@ public readonly record struct NodeAddress(string Host, int Port)
         error = "";
         if (string.IsNullOrEmpty(text))
         {
-            error = "An address is empty; expected host:port.";
+            error = "The address is empty; expected host:port.";
         }
         else if (Encoding.UTF8.GetByteCount(text) > BytesMax)
         {
-            error = $"An address of {text.Length} characters is too long; at most {BytesMax} bytes are taken.";
+            error = $"The address is too long ({text.Length} characters); it must be at most {BytesMax} bytes.";
         }
         else if (Divide(text) is { Name.Length: > 0, Address: var rest })
         {
@@ -83,12 +83,13 @@ public readonly record struct NodeAddress(string Host, int Port)
             || port > 65_535
         )
         {
-            error = $"'{text[(colon + 1)..]}' in '{text}' is no port; expected a number from 0 to 65535.";
+            error = $"'{text[(colon + 1)..]}' in '{text}' is not a valid port; expected a number from 0 to 65535.";
         }
         else if (!TryReadHost(text[..colon], out string host))
         {
             error =
-                $"'{text[..colon]}' in '{text}' is neither a name nor an IP address; an IPv6 address needs brackets, as in [::1]:7000.";
+                $"'{text[..colon]}' in '{text}' is not a valid host name or IP address; "
+                + "an IPv6 address must be in brackets, as in [::1]:7000.";
         }
         else
         {

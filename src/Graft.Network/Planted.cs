@@ -1,12 +1,12 @@
 namespace Graft.Network;
 
 /// <summary>
-/// Deliberate bugs, modelled on real ones between nodes and their callers, that the node simulator must find
-/// (docs/internals/simulation.md).
+/// Deliberately injected bugs that the node simulator must detect (docs/internals/simulation.md). They are modeled on
+/// real bugs in the communication between nodes and their callers.
 /// </summary>
 /// <remarks>
-/// A build enables at most one (<c>-p:PlantedBug=NAME</c>) and then cannot be packed. Codes such as L04 refer to
-/// docs/internals/museum.md.
+/// A build enables at most one bug (<c>-p:PlantedBug=NAME</c>), and such a build cannot be packed. Codes such as L04
+/// refer to docs/internals/museum.md.
 /// </remarks>
 internal static partial class Planted
 {

@@ -2,9 +2,9 @@ namespace Graft.Network;
 
 /// <summary>The protocol's hard limits, identical on both sides and listed in docs/internals/wire-format.md.</summary>
 /// <remarks>
-/// The length in a frame header is checked against them before any memory is allocated for the body (bug museum L03).
-/// They are not configurable, because a limit changed on only one side would reject frames that the other side
-/// considers valid.
+/// The length in a frame header is checked against these limits before any memory is allocated for the body (bug L03 in
+/// docs/internals/museum.md). The limits are not configurable, because a limit changed on only one side would reject
+/// frames that the other side considers valid.
 /// </remarks>
 public static class WireLimits
 {
@@ -20,8 +20,8 @@ public static class WireLimits
     public const int MessagesMax = 32_768;
 
     /// <summary>
-    /// The maximum number of entries in an append. Without it, entries of a few bytes each could make the receiver
-    /// allocate a large array.
+    /// The maximum number of entries in an append. Without this limit, entries of a few bytes each could make the
+    /// receiver allocate a large array.
     /// </summary>
     public const int EntriesMax = 65_536;
 

@@ -8,11 +8,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Graft.Programs;
 
 /// <summary>
-/// A node that runs an unmodified application while it is the leader, and proxies requests to the leader otherwise.
+/// A node that runs an unmodified application while leading the cluster, and otherwise proxies requests to the leader.
 /// </summary>
 internal sealed class ProgramNode : IAsyncDisposable
 {
-    /// <summary>The id of the page group, which is the same in every cluster.</summary>
+    /// <summary>
+    /// The id of the page group, the Raft group that replicates the application's database pages. The id is the same in
+    /// every cluster.
+    /// </summary>
     internal static readonly GroupId Pages = new(2);
 
     private const ulong TrailingEntries = 1_000;
@@ -24,11 +27,11 @@ internal sealed class ProgramNode : IAsyncDisposable
     private readonly ProgramFiles _files;
     private readonly ProgramBackup _backup;
     private readonly CancellationTokenSource _stop = new();
-    private readonly List<AppProxy> _doors = [];
+    private readonly List<AppProxy> _proxies = [];
     private readonly ILogger _logger;
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private GraftServer? _server;
-    private AppLocator? _place;
+    private AppLocator? _locator;
     private GraftGroup? _pages;
     private ProgramHost? _host;
     private Task _running = Task.CompletedTask;
@@ -36,12 +39,14 @@ internal sealed class ProgramNode : IAsyncDisposable
     private ProgramNode(ProgramOptions options, ILogger logger)
     {
         (_options, _logger) = (options, logger);
-        _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), what => Log.Warns(logger, what));
+        _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
+            Log.Warns(logger, message)
+        );
         _backup = new ProgramBackup(options);
         _machine = new PageStateMachine(new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
     }
 
-    internal GraftServer Server => _server ?? throw new InvalidOperationException("The server hasn't started.");
+    internal GraftServer Server => _server ?? throw new InvalidOperationException("The server has not been started.");
 
     /// <summary>Completes if this node has become permanently unable to run the application.</summary>
     internal Task<Exception> Failed => _failed.Task;
@@ -49,7 +54,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private bool IsUp => _host is { Running: not null };
 
     /// <summary>
-    /// Returns the directory, within a node's data directory, that holds its copy of the application's databases.
+    /// Returns the subdirectory of a node's data directory that holds the node's copy of the application's databases.
     /// </summary>
     internal static string PagesIn(string home) => Path.Join(home, "pages");
 
@@ -64,8 +69,8 @@ internal sealed class ProgramNode : IAsyncDisposable
         CancellationToken cancellation
     )
     {
-        // A killed node leaves a supervisor that may still be terminating its processes. This node may vote for another
-        // leader immediately, so that run must be gone first.
+        // If this node was killed, the old supervisor may still be terminating the application's processes. This node
+        // may vote for another leader immediately, so those processes must be gone first.
         await Task.Run(() => Supervisor.LastRun.End(options.Home), cancellation);
         var node = new ProgramNode(options, server.LoggerFactory?.CreateLogger("Graft") ?? NullLogger.Instance);
         try
@@ -80,27 +85,27 @@ internal sealed class ProgramNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the application, if it runs here, and then the node.</summary>
+    /// <summary>Stops the local application, if any, and then the node.</summary>
     public async ValueTask DisposeAsync()
     {
         await EndProgramAsync();
-        _place?.Dispose();
+        _locator?.Dispose();
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _machine.DisposeAsync();
         _files.Dispose();
         _stop.Dispose();
     }
 
-    /// <summary>Stops accepting requests and stops the application if it runs here. The node keeps running.</summary>
-    /// <returns>The application's last exit code on this machine, or zero if it never ran here.</returns>
+    /// <summary>Stops accepting requests and stops the local application, if any. The node keeps running.</summary>
+    /// <returns>The application's last exit code on this machine, or zero if there is none.</returns>
     internal async Task<int> EndProgramAsync()
     {
-        foreach (AppProxy door in _doors)
+        foreach (AppProxy proxy in _proxies)
         {
-            await door.DisposeAsync();
+            await proxy.DisposeAsync();
         }
 
-        _doors.Clear();
+        _proxies.Clear();
         await _stop.CancelAsync();
         await _running;
         return _host?.ExitCode ?? 0;
@@ -120,8 +125,8 @@ internal sealed class ProgramNode : IAsyncDisposable
                     return [];
                 }
 
-                _place = AppLocator.Of(cluster, () => _pages?.Leader, () => IsUp);
-                return [_place.RouteFor([.. _options.Doors.Select(static door => door.Rule)])];
+                _locator = AppLocator.Of(cluster, () => _pages?.Leader, () => IsUp);
+                return [_locator.RouteFor([.. _options.Doors.Select(static proxy => proxy.Rule)])];
             },
         };
 
@@ -131,7 +136,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _server = await GraftServer.StartAsync(server, parts, cancellation);
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {
-            _doors.Add(await AppProxy.OpenAsync(rule, mode, _options.Proxies, _place!, _logger, cancellation));
+            _proxies.Add(await AppProxy.OpenAsync(rule, mode, _options.Proxies, _locator!, _logger, cancellation));
         }
 
         _running = RunAsync();
@@ -179,7 +184,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
         var host = new ProgramHost(_options, Server.Node, pages, _files, machines, _logger)
         {
-            Changed = () => _place?.Refresh(),
+            Changed = () => _locator?.Refresh(),
         };
         _host = host;
         await using ExecEndpoint? commands = OpenExecEndpoint(host);
@@ -193,9 +198,9 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             return new ExecEndpoint(_options.Home, () => host.Running, FindOtherMachineAsync);
         }
-        catch (IOException refused)
+        catch (IOException exception)
         {
-            Log.Warns(_logger, $"graft exec doesn't work with this node. {refused.Message}");
+            Log.Warns(_logger, $"graft exec is unavailable on this node. {exception.Message}");
             return null;
         }
     }
@@ -203,7 +208,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private Task<bool> BackUpAsync(string? name, bool isLocal, Stream target, CancellationToken cancellation) =>
         _pages is { } pages
             ? _backup.WriteAsync(pages, name, isLocal, target, cancellation)
-            : throw new RequestRefusedException("the cluster is being started; try again");
+            : throw new RequestRefusedException("the cluster is still starting; retry later");
 
     private async Task<GraftGroup?> CreateAsync()
     {
@@ -213,13 +218,13 @@ internal sealed class ProgramNode : IAsyncDisposable
             {
                 return await Server.Node.CreateGroupAsync(Pages, cancellation: _stop.Token);
             }
-            catch (RejectedException over) when (over.Reason == RejectReason.Stopping)
+            catch (RejectedException rejected) when (rejected.Reason == RejectReason.Stopping)
             {
                 return null;
             }
-            catch (Exception late) when (late is GraftException or OperationCanceledException)
+            catch (Exception exception) when (exception is GraftException or OperationCanceledException)
             {
-                // There's no majority yet.
+                // There is currently no quorum.
                 await Task.Delay(RetryPause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -252,7 +257,8 @@ internal sealed class ProgramNode : IAsyncDisposable
         };
     }
 
-    // Only the page group's leader reports this. Otherwise it would be shown once per node.
+    // Only the page group's leader reports members that lack the pages, so that the warning isn't repeated for every
+    // node.
     private string MissingPages =>
         _pages is { } pages && pages.Leader == Server.Node.Id
             ? PageMembers.DescribeMissing(Server.Node.Group().Members, pages.Members)

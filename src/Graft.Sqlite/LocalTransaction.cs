@@ -35,13 +35,13 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
         bool isCommitted = false;
         try
         {
-            (SqlAnswer answer, LogIndex index) = await database.CommitAsync(
+            (SqlAnswer result, LogIndex index) = await database.CommitAsync(
                 command,
                 open.Options,
                 options,
                 cancellation
             );
-            failure = answer.FirstFailure;
+            failure = result.FirstFailure;
             isCommitted = failure is null;
             return isCommitted ? index : throw TransactionRefusedException.Of(failure!);
         }

@@ -18,7 +18,7 @@ public sealed partial class SqliteDatabase
     /// The proposal may have taken effect. Proposing again is safe.
     /// </exception>
     /// <exception cref="ReadFailedException">
-    /// An engine was agreed, but this node did not apply that in time, so it has not proposed its time zone.
+    /// An engine was agreed, but this node did not apply the agreement in time and has not proposed its time zone.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask AgreeAsync(TimeSpan timeout = default, CancellationToken cancellation = default)
@@ -29,7 +29,7 @@ public sealed partial class SqliteDatabase
             WriteResult agreed = await Group.WriteOwnedAsync(Machine.Proposal, options, cancellation);
             if (Machine.HasConfiguredTimeZone)
             {
-                // This node knows whether the cluster has a time zone only after it has applied the agreement.
+                // This node knows whether the cluster has a time zone only after applying the agreement.
                 await Group.WaitAsync(ReadConsistency.AtLeast(agreed.Index), timeout, cancellation);
             }
         }
@@ -64,7 +64,8 @@ public sealed partial class SqliteDatabase
         if (Machine.TimeZone is null)
         {
             throw new InvalidOperationException(
-                "The time zone can't be set yet: a member runs a release that lacks it. Update all members first."
+                "The time zone can't be set yet, because a member runs a release without time zone support. "
+                    + "Upgrade all members first."
             );
         }
 
@@ -73,19 +74,19 @@ public sealed partial class SqliteDatabase
 
     /// <summary>
     /// Sets whether <c>DROP TABLE</c> first deletes the table's rows and runs their foreign key actions, as SQLite does
-    /// with foreign keys on. It is off by default, so that rebuilding a table keeps the rows that reference it. The
-    /// change takes effect on all nodes at the same log position.
+    /// with foreign keys on. The setting is off by default, so that rebuilding a table keeps the rows that reference
+    /// it. The change takes effect on all nodes at the same log position.
     /// </summary>
     /// <param name="isOn">The new value.</param>
-    /// <param name="options">Deadline and session.</param>
-    /// <param name="cancellation">Ends the wait, not the change.</param>
+    /// <param name="options">The deadline and session.</param>
+    /// <param name="cancellation">Cancels the wait. The change may still take effect.</param>
     /// <returns>The log position of the change.</returns>
     /// <exception cref="InvalidOperationException">
     /// Not all members run a release that has the setting. Nothing was changed.
     /// </exception>
-    /// <exception cref="RejectedException">Nothing happened, and nothing will.</exception>
-    /// <exception cref="UnknownOutcomeException">It may be set; setting it again is harmless.</exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
+    /// <exception cref="UnknownOutcomeException">The change may have taken effect. Retrying is safe.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask<LogIndex> SetDropTableCascadeAsync(
         bool isOn,
         WriteOptions options = default,
@@ -95,7 +96,8 @@ public sealed partial class SqliteDatabase
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (Machine.DropTableCascade is not null)
         {
-            // A node that is still catching up may assume newer rules than the cluster has, so check the answer too.
+            // A node that is still catching up may assume a newer rule set than the cluster uses, so check the result
+            // too.
             WriteResult written = await Group.WriteOwnedAsync(
                 SqlWire.EncodeDropTableCascade(isOn),
                 options,
@@ -113,8 +115,8 @@ public sealed partial class SqliteDatabase
     }
 
     /// <summary>
-    /// Keeps proposing this node's engine until the cluster has agreed on one. A server calls this because its clients
-    /// cannot propose.
+    /// Keeps proposing this node's engine until the cluster has agreed on one. A server must call this method, because
+    /// remote clients cannot propose an engine.
     /// </summary>
     /// <param name="cancellation">Stops the loop without throwing.</param>
     public async Task UntilAgreedAsync(CancellationToken cancellation)
@@ -140,26 +142,26 @@ public sealed partial class SqliteDatabase
     }
 
     /// <summary>
-    /// Runs the background loop for rolling engine upgrades. If this node was started with a different engine than the
-    /// cluster uses, it announces that engine, and the cluster switches once all members were started with it. Until
-    /// then the node keeps using the agreed engine. A server must run this on every node, or a new SQLite version never
-    /// takes over.
+    /// Runs the background loop for rolling engine upgrades. A node that was started with a different engine than the
+    /// cluster uses announces that engine, and the cluster switches once all members have been started with it. Until
+    /// then the node keeps using the agreed engine. A server must run this loop on every node, or a new SQLite version
+    /// never takes over.
     /// </summary>
     /// <param name="cancellation">Stops the loop without throwing.</param>
     public async Task KeepAgreedAsync(CancellationToken cancellation)
     {
-        byte[] said = [];
+        byte[] lastProposal = [];
         for (int pauses = 0; !cancellation.IsCancellationRequested; pauses++)
         {
             if (
-                Machine.NextProposal(Group.Members, Group.HasLeaderRole) is { } word
-                && (pauses >= PausesUntilRepeated || !word.AsSpan().SequenceEqual(said))
+                Machine.NextProposal(Group.Members, Group.HasLeaderRole) is { } proposal
+                && (pauses >= PausesUntilRepeated || !proposal.AsSpan().SequenceEqual(lastProposal))
             )
             {
                 try
                 {
-                    await Group.WriteOwnedAsync(word, default, cancellation);
-                    (said, pauses) = (word, 0);
+                    await Group.WriteOwnedAsync(proposal, default, cancellation);
+                    (lastProposal, pauses) = (proposal, 0);
                 }
                 catch (GraftException)
                 {
@@ -173,7 +175,7 @@ public sealed partial class SqliteDatabase
 
             if (Machine.TakeSpaceFreed())
             {
-                // This can take a long time, and the loop need not wait for it.
+                // Compaction can take a long time, so run it in the background.
                 _ = CompactLogAsync();
             }
 
@@ -192,7 +194,7 @@ public sealed partial class SqliteDatabase
         {
             await ExecuteAsync(repair, default, cancellation);
         }
-        catch (Exception failed) when (failed is GraftException or OperationCanceledException)
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {
             // The next query that hits an inconsistent index triggers another attempt.
         }

@@ -28,7 +28,7 @@ public sealed partial class SqliteDatabase
     ) => _numbered.SendAsync(options => ExecuteAsync(request, options, cancellation), timeout, cancellation);
 
     /// <summary>
-    /// Begins an interactive transaction on this node. It stays open until it is committed or rolled back.
+    /// Begins an interactive transaction on this node. The transaction stays open until it is committed or rolled back.
     /// </summary>
     /// <remarks>The transaction sees everything that was committed on any node before this call.</remarks>
     /// <param name="options">The transaction's options; null for the defaults.</param>
@@ -49,7 +49,7 @@ public sealed partial class SqliteDatabase
         options ??= new SqlTransactionOptions();
         await AgreeBeforeAsync(timeout, cancellation);
         OpenTransaction? open = null;
-        RejectedException? refused = null;
+        RejectedException? rejection = null;
         QueryResult fresh = await Group.AskAsync(
             AskAsync,
             BeginTimeout,
@@ -57,23 +57,23 @@ public sealed partial class SqliteDatabase
             timeout,
             cancellation
         );
-        if (refused is not null)
+        if (rejection is not null)
         {
-            throw refused;
+            throw rejection;
         }
 
         open!.BeganAt = fresh.Applied;
         return new SqlTransaction(new LocalTransaction(this, open));
 
-        async ValueTask AskAsync(CancellationToken given)
+        async ValueTask AskAsync(CancellationToken token)
         {
             try
             {
                 open = await Machine.Transactions.BeginAsync(options);
             }
-            catch (RejectedException full)
+            catch (RejectedException exception)
             {
-                refused = full;
+                rejection = exception;
             }
         }
     }
@@ -81,13 +81,14 @@ public sealed partial class SqliteDatabase
     /// <summary>Finds an open transaction on this node by its id, for a server that keeps only the id.</summary>
     /// <param name="id">The transaction's <see cref="SqlTransaction.Id"/>.</param>
     /// <param name="asker">
-    /// The user in its <see cref="SqlTransactionOptions.Asker"/>. Another user's transaction is not found.
-    /// </param>
-    /// <param name="user">
-    /// Its <see cref="SqlTransactionOptions.User"/>. A transaction that was begun with different permissions is not
+    /// The user in the transaction's <see cref="SqlTransactionOptions.Asker"/>. Another user's transaction is not
     /// found.
     /// </param>
-    /// <returns>The transaction; null if there is no match.</returns>
+    /// <param name="user">
+    /// The transaction's <see cref="SqlTransactionOptions.User"/>. A transaction that was begun with different
+    /// permissions is not found.
+    /// </param>
+    /// <returns>The transaction; null if none matches.</returns>
     public SqlTransaction? FindTransaction(ulong id, string? asker = null, string? user = null) =>
         Machine.Transactions.Find(id) is { } open && open.Options.Asker?.User == asker && open.Options.User == user
             ? new SqlTransaction(new LocalTransaction(this, open))
@@ -98,7 +99,7 @@ public sealed partial class SqliteDatabase
     /// the function again in a new transaction.
     /// </summary>
     /// <param name="work">
-    /// The function to run. It may run several times, so it should have no side effects outside the transaction. It may
+    /// The function to run. It may run several times, so avoid side effects outside the transaction. The function may
     /// commit or roll back the transaction itself.
     /// </param>
     /// <param name="options">The transaction's options; null for the defaults.</param>
@@ -136,13 +137,14 @@ public sealed partial class SqliteDatabase
         }
     }
 
-    /// <summary>Has every node run a transaction.</summary>
-    /// <param name="command">From <see cref="TransactionRun.Command"/>.</param>
+    /// <summary>Commits a transaction through the log, so that every node replays it.</summary>
+    /// <param name="command">The commit command, from <see cref="TransactionRun.Command"/>.</param>
     /// <param name="transaction">The options that the transaction was begun with.</param>
     /// <param name="options">
-    /// Deadline and session; if it has none, the command is sent until its outcome is known.
+    /// The deadline and session. Without a session, the command is retried until the outcome is known or the timeout
+    /// expires.
     /// </param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     internal async ValueTask<SqlWritten> CommitAsync(
         byte[] command,
         SqlTransactionOptions transaction,
@@ -161,7 +163,7 @@ public sealed partial class SqliteDatabase
         return ResultOf(result, transaction.User);
     }
 
-    // Reusing a session sequence number returns the first result, even if that belongs to another user.
+    // Reusing a session sequence number returns the first result, even if that result belongs to another user.
     private static SqlWritten ResultOf(WriteResult result, string? user)
     {
         ReadOnlyMemory<byte>? answer = user is null ? result.Answer : SqlWire.AnswerFor(user, result.Answer);
@@ -169,7 +171,7 @@ public sealed partial class SqliteDatabase
             ? new SqlWritten(SqlWire.DecodeAnswer(own), result.Index)
             : throw new RejectedException(
                 RejectReason.Unauthorized,
-                "That number of the session was somebody else's; what was answered to it isn't told."
+                "Another user already used this session sequence number, so its result is not available to you."
             );
     }
 }

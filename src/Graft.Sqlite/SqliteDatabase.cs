@@ -5,29 +5,29 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The API of a replicated SQLite database, for an application that embeds a node. It is thread-safe and can be used on
-/// any node.
+/// The API of a replicated SQLite database, for an application that embeds a node. This class is thread-safe and can be
+/// used on any node.
 /// </summary>
 /// <param name="group">The Raft group that replicates the database.</param>
 /// <param name="machine">The group's state machine on this node.</param>
 public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine machine)
 {
-    // The assumed rate at which a node assembles and checks a database after the last chunk, alongside its other disk
-    // I/O.
+    // The assumed rate at which a node assembles and checks a database after the last chunk, while other disk I/O
+    // continues.
     private const long EndBytesPerSecond = 1024 * 1024;
     private static readonly TimeSpan EndTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan ProposalPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan OfferInterval = TimeSpan.FromSeconds(1);
 
-    // One hour. A rejected proposal may succeed later, but each attempt copies the database. Also, a halted node never
-    // sees that its proposal was accepted.
+    // An unchanged engine proposal is repeated after one hour. A rejected proposal may succeed later, but each attempt
+    // copies the database. Also, a halted node never sees that its proposal was accepted.
     private const int PausesUntilRepeated = 3600;
 
     // How long a query may wait for a reader, since all readers may be busy with long queries.
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(10);
 
-    // A tenth of the rate of an otherwise idle node.
+    // Used to derive a script's timeout. This is a tenth of the rate of an otherwise idle node.
     private const long RunStepsPerSecond = 250_000;
 
     /// <summary>Gets the Raft group that replicates the database.</summary>
@@ -64,17 +64,18 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (request.ExpectsRowCounts && !Machine.ExpectsRowCounts)
         {
-            // In the log this would be rejected as a malformed command, with no useful explanation.
+            // If this request reached the log, it would be rejected as a malformed command, with no useful explanation.
             throw new RejectedException(
                 RejectReason.Malformed,
-                "statements can expect a number of rows once all nodes run a release that knows it; update them first"
+                "expected row counts are not supported until all nodes run a release with this feature; "
+                    + "upgrade all nodes first"
             );
         }
 
         byte[] command = SqlWire.Encode(request);
-        if (Machine.WhyTooCostly(command) is { } costly)
+        if (Machine.WhyTooCostly(command) is { } reason)
         {
-            var refusal = new SqlFailure(SqlFailure.OfRequest, ResultCode.TooBig, costly);
+            var refusal = new SqlFailure(SqlFailure.OfRequest, ResultCode.TooBig, reason);
             return new SqlWritten(new SqlAnswer([], 0, refusal), LogIndex.Zero);
         }
 
@@ -91,8 +92,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// uploaded chunks are discarded by the next load. Rows keep their rowids.
     /// </remarks>
     /// <param name="source">
-    /// A SQLite database file, optionally compressed with gzip, positioned at its start. It is read twice, so it must
-    /// be seekable.
+    /// A SQLite database file, optionally compressed with gzip, positioned at the start. The stream is read twice and
+    /// must be seekable.
     /// </param>
     /// <param name="lifetime">The time limit for the whole upload. At most one week.</param>
     /// <param name="progress">Receives the number of bytes sent so far.</param>
@@ -106,7 +107,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// This node could not convert the database. Nothing was replaced.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">
-    /// It is unknown whether the database was replaced. Check whether the new data is present.
+    /// The database may or may not have been replaced. Check whether the new data is present.
     /// </exception>
     /// <exception cref="OperationCanceledException">
     /// The upload was canceled. Nothing is replaced unless the final command had already been sent.
@@ -131,8 +132,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         (Stream? converted, string? refusal) = await Machine.ConvertAsync(source, cancellation);
         if (refusal is not null)
         {
-            var refused = new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, refusal);
-            return new SqlWritten(new SqlAnswer([], 0, refused), default);
+            var failure = new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, refusal);
+            return new SqlWritten(new SqlAnswer([], 0, failure), default);
         }
 
         await using Stream? own = converted;
@@ -159,8 +160,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// result of the last statement.
     /// </remarks>
     /// <param name="sql">
-    /// The script in UTF-8, positioned at its start. It is read twice, so it must be seekable. Each statement may be up
-    /// to 64 MiB (1 MiB under SQL rules 1).
+    /// The script in UTF-8, positioned at the start. The stream is read twice and must be seekable. Each statement may
+    /// be up to 64 MiB (1 MiB under SQL rules 1).
     /// </param>
     /// <param name="stepBudget">The step budget, as in <see cref="SqlRequest.StepBudget"/>.</param>
     /// <param name="lifetime">The time limit for the whole upload. At most one week.</param>
@@ -240,12 +241,12 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
 
     /// <summary>
     /// Like <see cref="QueryAsync"/>, for an application that manages a memory budget. The result size limit is
-    /// requested only once the state is fresh, so no memory has to be reserved while this node waits for a majority.
+    /// requested only once the state is fresh, so no memory has to be reserved while this node waits for a quorum.
     /// </summary>
     /// <param name="query">The statements to run.</param>
     /// <param name="answerBytesMax">
-    /// Returns the limit to use instead of <see cref="SqlQuery.AnswerBytesMax"/>. It is called at most once, while no
-    /// command is being applied, so it must be fast. It may still be called after this method has failed.
+    /// Returns the limit to use instead of <see cref="SqlQuery.AnswerBytesMax"/>. The callback runs at most once, while
+    /// no command is being applied, and must be fast. It may still run after this method has failed.
     /// </param>
     /// <param name="consistency">The read consistency. The default is linearizable.</param>
     /// <param name="timeout">How long to wait for that consistency. Zero means the node's default.</param>
@@ -259,22 +260,22 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CancellationToken cancellation = default
     )
     {
-        ReaderQuery asked = SqlQueryCodec.ForReader(query);
+        ReaderQuery readerQuery = SqlQueryCodec.ForReader(query);
         TimeSpan longest = query.TimeMax < SqlQuery.TimeCeiling ? query.TimeMax : SqlQuery.TimeCeiling;
         SqlAnswer? answer = null;
         QueryResult fresh = await Group.AskAsync(AskAsync, longest + ReaderTimeout, consistency, timeout, cancellation);
         return new SqlRead(answer!, fresh.Applied);
 
-        async ValueTask AskAsync(CancellationToken given)
+        async ValueTask AskAsync(CancellationToken token)
         {
-            SqlQueryHead head = asked.Head with { AnswerBytesMax = answerBytesMax() };
-            answer = await Machine.QueryLocalAsync(asked with { Head = head }, given);
+            SqlQueryHead head = readerQuery.Head with { AnswerBytesMax = answerBytesMax() };
+            answer = await Machine.QueryLocalAsync(readerQuery with { Head = head }, token);
         }
     }
 
     /// <summary>Returns the parameters and result columns of a statement without running it.</summary>
     /// <param name="statement">
-    /// The statement. Only the first statement of its SQL is used, and its parameter values are ignored.
+    /// The statement to describe. Only the first statement in the SQL text is used, and parameter values are ignored.
     /// </param>
     /// <param name="user">The account whose permissions apply; null to allow reading everything.</param>
     /// <param name="asker">The requesting user and address, as in <see cref="SqlQuery.Asker"/>.</param>
@@ -293,10 +294,12 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     {
         ArgumentNullException.ThrowIfNull(statement);
         byte[] sql = Encoding.UTF8.GetBytes(statement.Sql);
-        QueryPrincipal whose = asker is var (name, address) ? new QueryPrincipal(name, address) : QueryPrincipal.Own;
+        QueryPrincipal principal = asker is var (name, address)
+            ? new QueryPrincipal(name, address)
+            : QueryPrincipal.Own;
         SqlDescription? description = null;
         await Group.AskAsync(
-            async given => description = await Machine.DescribeAsync(sql, whose, user, given),
+            async token => description = await Machine.DescribeAsync(sql, principal, user, token),
             ReaderTimeout,
             ReadConsistency.Linearizable,
             timeout,
@@ -342,7 +345,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         {
             return await Group.WriteOwnedAsync(Machine.WithSender(command, sender), options, cancellation);
         }
-        catch (RejectedException large) when (large.Reason == RejectReason.TooLarge && Machine.TakesParts)
+        catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge && Machine.TakesParts)
         {
             Machine.ThrowIfTooCostly(command);
             return await SqlParts.SendAsync(command, (part, isLast) =>
@@ -368,15 +371,15 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         source.Position = 0;
         var upload = new Upload(hash, source.Length, Math.Max(1, (long)lifetime.TotalSeconds));
         SqlWritten sent = await SendPieceAsync(Upload.EncodeBegin(upload), sender, cancellation);
-        byte[] piece = new byte[Upload.PieceBytes];
+        byte[] chunk = new byte[Upload.PieceBytes];
         long offset = 0;
         int count;
         while (
             sent.Answer.Refusal is null
-            && (count = await source.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellation)) > 0
+            && (count = await source.ReadAtLeastAsync(chunk, chunk.Length, throwOnEndOfStream: false, cancellation)) > 0
         )
         {
-            sent = await SendPieceAsync(Upload.EncodePiece(hash, offset, piece.AsSpan(0, count)), sender, cancellation);
+            sent = await SendPieceAsync(Upload.EncodePiece(hash, offset, chunk.AsSpan(0, count)), sender, cancellation);
             offset += count;
             progress?.Report(offset);
         }
@@ -391,14 +394,14 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     }
 
     // All nodes prepare the upload in the background (PreparedLoad), and the last entry blocks writes on any node that
-    // has not finished. So wait until this node is done, and then half as long again for slower nodes.
+    // has not finished. So wait until this node is done, and then 50% longer for slower nodes.
     private async ValueTask UntilPreparedAsync(CancellationToken cancellation)
     {
         try
         {
             await Group.WaitAsync(ReadConsistency.Linearizable, default, cancellation);
         }
-        catch (Exception unread) when (unread is ReadFailedException or RejectedException)
+        catch (Exception exception) when (exception is ReadFailedException or RejectedException)
         {
             return;
         }
@@ -418,15 +421,12 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         ArgumentNullException.ThrowIfNull(source);
         if (!source.CanSeek || source.Length == 0)
         {
-            throw new ArgumentException(
-                "A stream was expected that can be read twice and has something in it.",
-                nameof(source)
-            );
+            throw new ArgumentException("The stream must be seekable and must not be empty.", nameof(source));
         }
     }
 
-    // An unknown outcome of the agreement is reported as a rejection, because the caller's request has not been sent. A
-    // follower applies the agreement late, so wait for it in order to propose only once.
+    // An unknown outcome of the engine agreement is reported as a rejection, because the caller's request has not been
+    // sent. A follower applies the agreement late, so wait for it to be applied to avoid proposing twice.
     private async ValueTask AgreeBeforeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         if (Machine.HasAgreed)
@@ -444,17 +444,17 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         {
             throw new RejectedException(
                 RejectReason.TimedOut,
-                $"The cluster hasn't agreed yet on what it computes with: {unknown.Message} Try again."
+                $"The cluster has not yet agreed on a SQLite version and settings: {unknown.Message} Try again."
             );
         }
-        catch (ReadFailedException failed)
+        catch (ReadFailedException exception)
         {
-            throw new RejectedException(failed.Reason, failed.Message);
+            throw new RejectedException(exception.Reason, exception.Message);
         }
     }
 
-    // A chunk alone changes nothing, and its outcome says nothing about the load. So report an unknown outcome as a
-    // rejection.
+    // A chunk alone does not change the database, and the load does not proceed after a failed chunk. So report an
+    // unknown outcome as a rejection.
     private async ValueTask<SqlWritten> SendPieceAsync(
         byte[] command,
         CommandSender? sender,
@@ -469,7 +469,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         {
             throw new RejectedException(
                 RejectReason.TimedOut,
-                $"A piece may not have arrived, so nothing has happened; load it again. {unknown.Message}"
+                "The upload was aborted because a chunk was not acknowledged. Nothing was applied. "
+                    + $"Retry the upload. {unknown.Message}"
             );
         }
     }
@@ -486,8 +487,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     }
 
     // Scales progress to the length of the caller's stream, because the converted data may have a different length.
-    private sealed class Scaled(IProgress<long> progress, long given, long sent) : IProgress<long>
+    private sealed class Scaled(IProgress<long> progress, long sourceLength, long sentLength) : IProgress<long>
     {
-        public void Report(long value) => progress.Report((long)((Int128)value * given / sent));
+        public void Report(long value) => progress.Report((long)((Int128)value * sourceLength / sentLength));
     }
 }

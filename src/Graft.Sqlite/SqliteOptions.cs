@@ -6,14 +6,14 @@ namespace Graft.Sqlite;
 public sealed record SqliteOptions
 {
     /// <summary>
-    /// Gets the data directory. It must be on a local disk and used only by this node, and is created if it is missing.
-    /// Each group has its own subdirectory.
+    /// Gets the data directory, which is created if missing. The directory must be on a local disk and used only by
+    /// this node. Each group has its own subdirectory.
     /// </summary>
     public required string Directory { get; init; }
 
     /// <summary>
     /// Gets the SQLite library to use, as a path or a name that the system loader resolves; null for the bundled
-    /// library. It must be the same version on every node.
+    /// library. Every node must use the same version.
     /// </summary>
     public string? Library { get; init; }
 
@@ -29,7 +29,7 @@ public sealed record SqliteOptions
 
     /// <summary>
     /// Gets the time zone that SQL uses for local time, if the cluster has not agreed on one yet. If no node sets one,
-    /// it is UTC. Use <see cref="SqliteDatabase.SetTimeZoneAsync"/> to change it later.
+    /// the cluster uses UTC. Use <see cref="SqliteDatabase.SetTimeZoneAsync"/> to change the time zone later.
     /// </summary>
     public SqlTimeZone? TimeZone { get; init; }
 
@@ -62,8 +62,8 @@ public sealed record SqliteOptions
     internal bool? ExplicitForeignKeys { get; private init; }
 
     /// <summary>
-    /// The disk for the files, used exclusively by one group. If null, <see cref="Directory"/> is used; otherwise that
-    /// appears only in messages.
+    /// The disk for the files, used exclusively by one group. If null, the files are stored in <see cref="Directory"/>.
+    /// Otherwise that directory appears only in messages.
     /// </summary>
     internal IDisk? Disk { get; init; }
 

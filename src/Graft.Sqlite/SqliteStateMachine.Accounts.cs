@@ -12,8 +12,10 @@ public sealed partial class SqliteStateMachine
     /// <summary>Records that the database has caught up with the cluster. Thread-safe.</summary>
     internal void EndRebuild() => Volatile.Read(ref _files)?.EndRebuild();
 
-    /// <summary>Adds the sender to a command if the rules in force support that. Thread-safe.</summary>
-    /// <remarks>Rule sets never go back, so the rules at the command's log position support it too.</remarks>
+    /// <summary>Adds the sender to a command if the active rule set supports senders. Thread-safe.</summary>
+    /// <remarks>
+    /// Rule sets are never downgraded, so the rule set at the command's log position supports senders too.
+    /// </remarks>
     internal ReadOnlyMemory<byte> WithSender(ReadOnlyMemory<byte> command, CommandSender? sender) =>
         sender is not null
         && _agreement.InForce is { } agreed

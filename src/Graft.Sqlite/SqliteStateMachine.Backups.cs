@@ -24,8 +24,8 @@ public sealed partial class SqliteStateMachine
         await UseImageAsync(image =>
             image.WriteAsync(
                 target,
-                // Overwrite the dropped tables: they hold other clients' results, which must not leak into a file that is
-                // passed on.
+                // Overwrite the dropped tables: they hold other clients' results, which must not leak into a file that
+                // is passed on.
                 static copy =>
                     copy.Execute(
                         $"PRAGMA secure_delete=ON; {WriterSession.WithoutOwnTables} PRAGMA journal_mode=DELETE"
@@ -74,17 +74,17 @@ public sealed partial class SqliteStateMachine
             {
                 throw new SqliteException(
                     ResultCode.Full,
-                    "The disk is full: this node has no room for another copy of its database, which "
-                        + "a backup takes."
+                    "The disk is full: this node does not have enough free space for the temporary copy of the "
+                        + "database that a backup requires."
                 );
             }
 
             using SqliteImage image = TakeImage();
             await write(image);
         }
-        catch (SqliteException failed)
+        catch (SqliteException exception)
         {
-            throw new QueryFailedException(failed);
+            throw new QueryFailedException(exception);
         }
         finally
         {

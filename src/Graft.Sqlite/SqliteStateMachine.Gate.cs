@@ -14,9 +14,9 @@ public sealed partial class SqliteStateMachine : ICommandGate
     /// <exception cref="RejectedException">The command is too expensive.</exception>
     internal void ThrowIfTooCostly(ReadOnlyMemory<byte> command)
     {
-        if (WhyTooCostly(command) is { } why)
+        if (WhyTooCostly(command) is { } reason)
         {
-            throw new RejectedException(RejectReason.Malformed, why);
+            throw new RejectedException(RejectReason.Malformed, reason);
         }
     }
 

@@ -7,8 +7,8 @@ namespace Graft.Sqlite;
 /// <summary><content>The state's files, and the engine that opens each of them.</content></summary>
 public sealed partial class SqliteStateMachine
 {
-    // A single value, because backups start on any thread and a file that one library has open must never be opened by
-    // another (docs/internals/sqlite.md, E4).
+    // The file, engine and factory are replaced as one value. Backups start on any thread, and a file that one SQLite
+    // library has open must never be opened by another (docs/internals/sqlite.md, E4).
     private volatile StateFile? _state;
 
     // The engine that wrote the state being restored.
@@ -29,12 +29,13 @@ public sealed partial class SqliteStateMachine
     public string? ExplainLibrary(Membership members)
     {
         ArgumentNullException.ThrowIfNull(members);
-        return _agreement.Explain(members) is { } why
+        return _agreement.Explain(members) is { } explanation
             ? HasSpaceForUpgrade
-                ? why
-                : $"{why}. It needs as much free space on its disk as its database has, for a copy"
-            : _agreement.Engines.WhyNotKept is { } notKept
-                ? $"couldn't keep a copy of its SQLite, without which it can't go on while nodes are updated to a release with another one: {notKept}"
+                ? explanation
+                : $"{explanation}. To switch, this node needs enough free disk space for a copy of the database"
+            : _agreement.Engines.LibraryCopyError is { } reason
+                ? "could not save a copy of its SQLite library, which is required to keep running during a "
+                    + $"rolling upgrade to a release with a different SQLite version: {reason}"
                 : null;
     }
 
@@ -48,19 +49,20 @@ public sealed partial class SqliteStateMachine
     internal Fingerprint? InForce => _agreement.InForce;
 
     /// <summary>
-    /// Returns the next command that this node must propose about its configured engine or time zone; null if there is
+    /// Returns the next command that this node must propose for the configured engine or time zone; null if there is
     /// none.
     /// </summary>
     /// <param name="members">The group's members.</param>
     /// <param name="isLeader">Whether this node is the leader. One proposal of the switch is enough.</param>
     internal byte[]? NextProposal(Membership members, bool isLeader) =>
-        _agreement.NextProposal(_self, members, isLeader) is { } word && (IsOwnInForce || HasSpaceForUpgrade) ? word
+        _agreement.NextProposal(_self, members, isLeader) is { } proposal && (IsOwnInForce || HasSpaceForUpgrade)
+            ? proposal
         : members.Find(_self) is not null ? TimeZoneProposal
         : null;
 
     /// <summary>
-    /// Gets the time zone that SQL uses for local time. It is null until all members run a release that supports time
-    /// zones. Thread-safe.
+    /// Gets the time zone that SQL uses for local time; null until all members run a release that supports time zones.
+    /// Thread-safe.
     /// </summary>
     public SqlTimeZone? TimeZone =>
         _agreement.Current.Rules.AgreesOnTimeZone ? Volatile.Read(ref _open)?.Session.Connection.TimeZone : null;
@@ -71,15 +73,15 @@ public sealed partial class SqliteStateMachine
     public SqlTimeZone? OtherTimeZone =>
         TimeZone is not null
         && Volatile.Read(ref _open)?.Session.AgreedTimeZone is { } agreed
-        && _options.TimeZone is { } told
-        && told.Name != agreed.Name
+        && _options.TimeZone is { } configured
+        && configured.Name != agreed.Name
             ? agreed
             : null;
 
     /// <summary>
-    /// Whether <c>DROP TABLE</c> runs the foreign key actions of the rows that reference the table, as far as this node
-    /// has applied its log. Null until all members run a release that has the setting; it cascades until then. Any
-    /// thread.
+    /// Whether <c>DROP TABLE</c> runs the foreign key actions of the rows that reference the table, as of this node's
+    /// applied log. Null until all members run a release that has the setting; until then, <c>DROP TABLE</c> always
+    /// cascades. Thread-safe.
     /// </summary>
     internal bool? DropTableCascade =>
         _agreement.Current.Rules.DropsWithoutCascade ? Volatile.Read(ref _open)?.Session.DropTableCascade : null;
@@ -92,14 +94,14 @@ public sealed partial class SqliteStateMachine
     /// has one or cannot have one yet.
     /// </summary>
     internal byte[]? TimeZoneProposal =>
-        _options.TimeZone is { } told
+        _options.TimeZone is { } configured
         && HasAgreed
         && TimeZone is not null
         && Volatile.Read(ref _open) is { Session.AgreedTimeZone: null }
-            ? SqlCommandCodec.Encode(told, isFirst: true)
+            ? SqlCommandCodec.Encode(configured, isFirst: true)
             : null;
 
-    // A node that ran out of space during the switch would halt, and all nodes reach that point at the same time.
+    // A node that ran out of disk space during the engine switch would halt, and all nodes switch at the same time.
     private bool HasSpaceForUpgrade =>
         _agreement.NeedsNoCopy || _space is not { } space || space.HasSpaceFor(DatabaseBytes);
 
@@ -140,7 +142,7 @@ public sealed partial class SqliteStateMachine
             _open = OpenExisting();
             _readers = _open.Readers;
         }
-        catch (SqliteException failed) when (CorruptionCheck.IsCorruption(failed))
+        catch (SqliteException exception) when (CorruptionCheck.IsCorruption(exception))
         {
             _corruption.Check();
             ThrowIfCorrupt();
@@ -171,7 +173,7 @@ public sealed partial class SqliteStateMachine
         return rows;
     }
 
-    // A database written by another engine is reopened with that engine, if this node has it.
+    // A database written by another engine is reopened with that engine, if available on this node.
     private OpenDatabase OpenExisting()
     {
         Engines engines = _agreement.Engines;
@@ -185,7 +187,7 @@ public sealed partial class SqliteStateMachine
             open = OpenCurrent();
             inForce = _agreement.InForce?.Value;
         }
-        catch (SqliteException unread) when (CorruptionCheck.IsNotUnderstood(unread))
+        catch (SqliteException exception) when (CorruptionCheck.IsNotUnderstood(exception))
         {
             inForce = Peek(Factory, Files.Current);
             if (inForce is null || inForce == own.Value || engines.Find(inForce) is null)
@@ -219,7 +221,7 @@ public sealed partial class SqliteStateMachine
 
     private void Enter(StateFile state)
     {
-        // Do this first, because a backup can start reading the new file as soon as it becomes the state.
+        // Do this first, because a backup can start reading the new file as soon as _state is set.
         _wal.Forget();
         _state = state;
         _corruption.Forget();
@@ -258,8 +260,8 @@ public sealed partial class SqliteStateMachine
                 continue;
             }
 
-            // A backup may start while another state is being installed, which deletes this one file by file. A reader
-            // opened in between would lack its WAL.
+            // A backup may start while a new state is being installed, which deletes the old state's files one by one.
+            // A reader opened in between would be missing the WAL.
             if (state == _state)
             {
                 return new SqliteImage(_wal.Register(reader), state.Factory, Files, _corruption.Suspect);
@@ -309,7 +311,7 @@ public sealed partial class SqliteStateMachine
     {
         if (!_options.Inline)
         {
-            Database.Loads.PrepareWhole(() =>
+            Database.Loads.PrepareCompletedUpload(() =>
             {
                 Reader reader = OpenReader(State);
                 reader.Begin();
@@ -319,7 +321,8 @@ public sealed partial class SqliteStateMachine
     }
 
     /// <summary>
-    /// Checks a database to be loaded as the nodes would, and performs any conversion that they would need.
+    /// Checks a database before a load, in the same way as the nodes would, and performs any conversion that they would
+    /// need.
     /// </summary>
     /// <returns>
     /// The converted data to write to the log, which the caller must dispose, or the reason for rejecting the database.
@@ -337,19 +340,20 @@ public sealed partial class SqliteStateMachine
             using var worker = new SqliteWorker("SQLite load", _options.Inline);
             return await ConvertedDatabase.MakeAsync(source, Factory, Files, worker, cancellation);
         }
-        catch (Exception full)
-            when (full is DiskException { Error: DiskError.NoSpace }
-                || (full is SqliteException { Code: var code } && ResultCode.Primary(code) == ResultCode.Full)
+        catch (Exception exception)
+            when (exception is DiskException { Error: DiskError.NoSpace }
+                || (exception is SqliteException { Code: var code } && ResultCode.Primary(code) == ResultCode.Full)
             )
         {
             throw new RejectedException(
                 RejectReason.DiskFull,
-                "This node's disk has no room to look at the database, which takes up to twice its size. Nothing was loaded; free space, or send it to another node."
+                "This node does not have enough disk space to check the database, which requires up to twice the "
+                    + "database's size. Nothing was loaded. Free up disk space, or send the database to another node."
             );
         }
-        catch (Exception failed) when (failed is DiskException or SqliteException)
+        catch (Exception exception) when (exception is DiskException or SqliteException)
         {
-            throw new QueryFailedException(failed);
+            throw new QueryFailedException(exception);
         }
     }
 
@@ -373,7 +377,9 @@ public sealed partial class SqliteStateMachine
             {
                 throw new SqliteException(
                     ResultCode.Corrupt,
-                    $"What was to be restored isn't a database of Graft's: quick_check says '{verdict ?? "ok"}', its pages have {size} bytes, and it has {tables} of Graft's {OwnNames.TableCount} tables."
+                    $"The snapshot to restore is not a valid Graft database: quick_check returned "
+                        + $"'{verdict ?? "ok"}', the page size is {size} bytes, and {tables} of Graft's "
+                        + $"{OwnNames.TableCount} internal tables are present."
                 );
             }
         }
@@ -420,7 +426,7 @@ public sealed partial class SqliteStateMachine
     private void SwitchEngine(Engine engine)
     {
         // Fsync first: once this connection is closed, a failure to persist its writes might not be reported to the
-        // next one.
+        // next connection.
         FlushWal();
         Replace(Database, () =>
         {
@@ -463,7 +469,7 @@ public sealed partial class SqliteStateMachine
         {
             throw new SqliteException(
                 ResultCode.InputOutputFlush,
-                $"'{Files.Incoming}' couldn't be flushed; the state before it is still there."
+                $"Could not fsync '{Files.Incoming}'. The previous state is unchanged."
             );
         }
 

@@ -37,7 +37,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     private OpenDatabase? _open;
 #pragma warning restore CA2213
 
-    // The readers of the open database, or of the previous one while it is being replaced.
+    // The readers of the open database, or of the previous database during a replacement.
     private volatile ReaderPool? _readers;
     private DiskSpace? _space;
     private long _copies;
@@ -62,7 +62,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         )
         {
             throw new ArgumentException(
-                $"A directory and limits above zero were expected, not {options}.",
+                $"Directory must not be empty and all limits must be positive, but the options were {options}.",
                 nameof(options)
             );
         }
@@ -81,22 +81,22 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             _time,
             options.Inline
         );
-        string? kept = options is { Disk: null, Inline: false }
+        string? enginesDirectory = options is { Disk: null, Inline: false }
             ? Path.GetFullPath(Path.Combine(options.Directory, "engines"))
             : null;
         _agreement = new ClusterEngineConfig(
             new Engines(
                 new Engine(SqliteLibrary.Load(options.Library), options.ForeignKeys, options.Rules),
-                kept,
+                enginesDirectory,
                 followsForeignKeys: options.ExplicitForeignKeys is null
             )
         );
         _worker = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
-        var desk = new TransactionManager(() => Database, _worker, _accounts, NewAnswer, _time, options.Inline)
+        var manager = new TransactionManager(() => Database, _worker, _accounts, NewAnswer, _time, options.Inline)
         {
             Failed = _corruption.Suspect,
         };
-        Remote = new RemoteCalls(desk, _queries, new PagedResults(desk.NewId, _time));
+        Remote = new RemoteCalls(manager, _queries, new PagedResults(manager.NewId, _time));
     }
 
     /// <summary>Gets the version of SQLite that this node currently uses, such as <c>3.35.5</c>.</summary>
@@ -142,7 +142,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public AccountList Accounts => _accounts.Current;
 
     /// <summary>
-    /// Whether <see cref="Accounts"/> has been loaded. It appears empty until the database is open. Thread-safe.
+    /// Whether <see cref="Accounts"/> has been loaded. The list is empty until the database is open. Thread-safe.
     /// </summary>
     internal bool KnowsAccounts => _accounts.IsRead;
 
@@ -154,19 +154,19 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     /// <summary>
     /// Returns whether a <c>VACUUM</c> has freed space on a nearly full disk since the last call. The log still holds
-    /// the deleted data until a snapshot lets it be truncated. Thread-safe.
+    /// the deleted data until the next snapshot allows truncation. Thread-safe.
     /// </summary>
     internal bool TakeSpaceFreed() => Interlocked.Exchange(ref _hasFreedSpace, false);
 
     /// <summary>
-    /// Returns statistics for the 500 most expensive statements on this node since it started, grouped by SQL text with
-    /// values removed. The statements of an interactive transaction are counted when it commits.
+    /// Returns statistics for the 500 most expensive statements on this node since startup, grouped by SQL text with
+    /// values removed. The statements of an interactive transaction are counted at commit.
     /// </summary>
     public IReadOnlyList<SqlStatementCost> ReadStatementCosts() => _queries.Times.Read();
 
     /// <summary>
-    /// Returns the failure of a write among the last 2,000 or so that this node has applied since it started; null if
-    /// the write succeeded or is not known. Thread-safe.
+    /// Returns the failure of a write among the last 2,000 or so that this node has applied since startup; null if the
+    /// write succeeded or is not known. Thread-safe.
     /// </summary>
     /// <param name="index">The write's log index.</param>
     internal SqlFailure? FindFailure(LogIndex index) => _queries.RecentResults.FindFailure(index);
@@ -177,7 +177,8 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     internal TimeProvider Time => _time;
 
     /// <summary>
-    /// The command that proposes this node's engine. It is the first command in a new database, and is harmless later.
+    /// The command that proposes this node's engine. This is the first command in a new database, and is harmless
+    /// later.
     /// </summary>
     internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(_agreement.Engines.Own.Fingerprint);
 
@@ -225,10 +226,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             await _worker.RunAsync(() => rows = Open(context));
             return rows;
         }
-        catch (SqliteException unread) when (CorruptionCheck.IsNotUnderstood(unread))
+        catch (SqliteException exception) when (CorruptionCheck.IsNotUnderstood(exception))
         {
             throw new SqliteLibraryException(
-                $"SQLite {LibraryVersion} can't read the schema of this database: {unread.Message}. If the other nodes compute with a newer one, start this node with the same (graft start --sqlite)."
+                $"SQLite {LibraryVersion} can't read the schema of this database: {exception.Message}. If the other "
+                    + "nodes use a newer SQLite version, start this node with the same library (graft start --sqlite)."
             );
         }
     }
@@ -242,14 +244,15 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         {
             await _worker.RunAsync(ApplyShallow, ApplyRest);
         }
-        catch (SqliteException failed) when (applied < batch.Count)
+        catch (SqliteException exception) when (applied < batch.Count)
         {
-            // Add the position so that the node can name the entry, and skip it if no node can apply it.
-            string where = failed.Statement is { } statement ? $", in the statement {statement}" : "";
+            // Add the position so that the node can report the entry, and can skip an entry that no node is able to
+            // apply.
+            string where = exception.Statement is { } statement ? $", in the statement {statement}" : "";
             throw new SqliteException(
-                failed.Code,
-                $"{failed.Message} (at entry {batch.At(applied).Index}{where})",
-                failed
+                exception.Code,
+                $"{exception.Message} (at entry {batch.At(applied).Index}{where})",
+                exception
             )
             {
                 Data = { ["Graft.Position"] = applied },
@@ -312,7 +315,8 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
                     Database.Batch.Commit(session => Write(session, commit));
                     if (!ReferenceEquals(accounts, Accounts))
                     {
-                        // After a power loss, a node without a quorum must not accept a login that it knew was removed.
+                        // After a power loss, a node without a quorum must not accept credentials that had already been
+                        // revoked.
                         FlushWal();
                     }
 
@@ -436,17 +440,17 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public async ValueTask RestoreAsync(Stream image)
     {
         ArgumentNullException.ThrowIfNull(image);
-        IDiskFile? begun = null;
+        IDiskFile? incoming = null;
         await _worker.RunAsync(() =>
         {
             Database.Batch.Abandon();
             Files.ClearIncoming();
-            begun = Files.CreateIncoming();
+            incoming = Files.CreateIncoming();
         });
         byte[] buffer = ArrayPool<byte>.Shared.Rent(CopyBytes);
         try
         {
-            using IDiskFile file = begun!;
+            using IDiskFile file = incoming!;
             int count;
             for (long offset = 0; (count = await image.ReadAsync(buffer.AsMemory(0, CopyBytes))) > 0; offset += count)
             {
@@ -556,16 +560,20 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         int code = Factory.Writer.FlushFailed ? ResultCode.InputOutputFlush : Factory.Writer.FlushWal();
         if (code != ResultCode.Ok)
         {
-            throw new SqliteException(code, $"The WAL couldn't be flushed (SQLite's code {code}).");
+            throw new SqliteException(code, $"Could not fsync the WAL (SQLite error code {code}).");
         }
     }
 
-    // Commits and checkpoints also fsync, and do not always report a failure.
+    // Runs work, and discards the database after a failed fsync or corruption. Commits and checkpoints also fsync, and
+    // do not always report a failure.
     private void GuardFlushes(Action work)
     {
         if (_isDiscarded)
         {
-            throw new SqliteException(ResultCode.InputOutputFlush, "The database was given up.");
+            throw new SqliteException(
+                ResultCode.InputOutputFlush,
+                "The database was discarded after an earlier failure. Restart the node."
+            );
         }
 
         ThrowIfCorrupt();
@@ -573,7 +581,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         {
             work();
         }
-        catch (SqliteException failed) when (CorruptionCheck.IsCorruption(failed) && !Factory.Writer.FlushFailed)
+        catch (SqliteException exception) when (CorruptionCheck.IsCorruption(exception) && !Factory.Writer.FlushFailed)
         {
             try
             {
@@ -582,9 +590,12 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
                 _corruption.Check();
                 ThrowIfCorrupt();
             }
-            catch (SqliteException damaged)
+            catch (SqliteException corruption)
             {
-                throw new SqliteException(damaged.Code, damaged.Message, failed) { Statement = failed.Statement };
+                throw new SqliteException(corruption.Code, corruption.Message, exception)
+                {
+                    Statement = exception.Statement,
+                };
             }
 
             throw;
@@ -593,13 +604,13 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         {
             if (Factory.Writer.FlushFailed)
             {
-                Discard(ResultCode.InputOutputFlush, "a flush has failed, so nobody knows what of it is on the disk");
+                Discard(ResultCode.InputOutputFlush, "fsync failed, so the contents on disk are unknown");
             }
         }
     }
 
     // Returns whether the whole WAL was checkpointed. An active reader can make the checkpoint partial, which is not a
-    // failure and proves nothing.
+    // failure but does not guarantee durability.
     private bool Checkpoint()
     {
         using SqliteStatement checkpoint = Database.Session.Connection.Prepare("PRAGMA wal_checkpoint(PASSIVE)");
@@ -615,19 +626,20 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     // A corrupt file is discarded at the next write.
     private void ThrowIfCorrupt()
     {
-        if (_corruption.Find() is { } damage)
+        if (_corruption.Find() is { } corruption)
         {
-            Discard(ResultCode.Corrupt, $"it's damaged ({damage}). Look at this machine's disk and memory");
+            Discard(ResultCode.Corrupt, $"the file is corrupt ({corruption}). Check this machine's disk and memory");
         }
     }
 
-    private void Discard(int code, string why)
+    private void Discard(int code, string reason)
     {
         _isDiscarded = true;
         Files.Fail();
         throw new SqliteException(
             code,
-            $"The database '{Files.Current}' is given up: {why}. It is renamed; the next start takes the newest snapshot and the log behind it."
+            $"The database '{Files.Current}' is given up: {reason}. The file has been renamed. "
+                + "On the next start, the node restores the latest snapshot and replays the log from there."
         );
     }
 }

@@ -6,7 +6,7 @@ namespace Graft.Storage;
 /// </summary>
 /// <remarks>
 /// A build enables at most one (<c>-p:PlantedBug=NAME</c>), and such a build can't be packed. Codes such as G11 refer
-/// to the catalogue of known bugs in docs/internals/museum.md.
+/// to the catalog of known bugs in docs/internals/museum.md.
 /// </remarks>
 internal static partial class Planted
 {

@@ -6,8 +6,8 @@ namespace Graft.Storage;
 /// </summary>
 /// <remarks>
 /// A build enables at most one: <c>-p:PlantedBug=NAME</c> generates the constant <c>Id</c>. In a normal build all of
-/// these constants are false and the compiler removes the code. A build with a planted bug can't be packed.
-/// The codes identify entries in the catalog of known bugs (the "bug museum").
+/// these constants are false and the compiler removes the code. A build with an injected bug can't be packed. Codes
+/// such as H02 refer to the catalog of known bugs in docs/internals/museum.md.
 /// </remarks>
 internal static partial class Planted
 {

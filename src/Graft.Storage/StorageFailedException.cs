@@ -1,13 +1,13 @@
 namespace Graft.Storage;
 
 /// <summary>
-/// Thrown when a write or fsync fails. It is unknown which data is durable, and a retry cannot establish that.
+/// Thrown when a write or fsync fails. The caller can't know which data is durable, and a retry cannot establish that.
 /// </summary>
 /// <remarks>
-/// The failure is permanent for the component that threw it, and the host must withdraw from every quorum that depends
-/// on that component. Acknowledged writes are safe. Each pending write may or may not be present after a restart. A
-/// retry would trust a page cache that may have dropped the data and cleared the error (Rebello et al., ATC'20); see
-/// <see cref="IDiskFile.Flush"/>.
+/// The failure is permanent for the component that threw the exception, and the host must withdraw from every quorum
+/// that depends on that component. Acknowledged writes are safe. Each pending write may or may not be present after a
+/// restart. A retry would trust a page cache that may have dropped the data and cleared the error (Rebello et al.,
+/// ATC'20); see <see cref="IDiskFile.Flush"/>.
 /// </remarks>
 public sealed class StorageFailedException : Exception
 {
@@ -16,7 +16,8 @@ public sealed class StorageFailedException : Exception
     /// <param name="inner">The underlying disk error.</param>
     public StorageFailedException(string operation, string path, DiskException inner)
         : base(
-            $"Storage failed and takes no more, because what is durable is unknown. {Reason(inner)} Restart the node when the disk is sound.",
+            "Storage has failed and accepts no more writes, because recent writes may not be durable. "
+                + $"{Reason(inner)} Fix the disk problem, then restart the node.",
             inner
         )
     {

@@ -42,7 +42,7 @@ internal sealed class ExecCommands
             }
             else if (isLast)
             {
-                client.Reply(new ExecReply(ExecOutcome.Failed, 0, "The program has ended."));
+                client.Reply(new ExecReply(ExecOutcome.Failed, 0, "The application has exited."));
             }
 
             return command.HasEnded;

@@ -8,8 +8,8 @@ namespace Graft.Supervisor;
 /// calls are decided here.
 /// </summary>
 /// <remarks>
-/// This protects against an application's mistakes and is not a security boundary: the memory that a call refers to can
-/// change between our check and its execution.
+/// These checks protect against an application's mistakes and are not a security boundary: the memory that a call
+/// refers to can change between the check and the call's execution.
 /// </remarks>
 internal sealed class ProgramCalls
 {
@@ -38,7 +38,7 @@ internal sealed class ProgramCalls
         _log = log;
     }
 
-    /// <summary>The number of calls that were refused.</summary>
+    /// <summary>The number of system calls that were rejected.</summary>
     internal long Refused { get; private set; }
 
     internal void Handle(in Notification call)
@@ -59,35 +59,35 @@ internal sealed class ProgramCalls
                 HandleWrite(call);
                 return;
             case SystemCall.SendFile:
-                AnswerRawChange(call, call.Argument0, "sendfile");
+                HandleRawChange(call, call.Argument0, "sendfile");
                 return;
             case SystemCall.Splice:
-                AnswerRawChange(call, call.Argument2, "splice");
+                HandleRawChange(call, call.Argument2, "splice");
                 return;
             case SystemCall.CopyFileRange:
-                AnswerRawChange(call, call.Argument2, "copy_file_range");
+                HandleRawChange(call, call.Argument2, "copy_file_range");
                 return;
             case SystemCall.Allocate:
-                AnswerRawChange(call, call.Argument0, "fallocate");
+                HandleRawChange(call, call.Argument0, "fallocate");
                 return;
             case SystemCall.Control:
-                AnswerRawChange(call, call.Argument0, "ioctl");
+                HandleRawChange(call, call.Argument0, "ioctl");
                 return;
             case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
-                // The filter wouldn't watch the new descriptor.
-                AnswerRawChange(call, call.Argument0, "a duplicated descriptor");
+                // A duplicate would be outside the range of descriptors that the filter watches.
+                HandleRawChange(call, call.Argument0, "a duplicated descriptor");
                 return;
             case SystemCall.Map:
-                AnswerMap(call);
+                HandleMap(call);
                 return;
             case SystemCall.Open:
-                AnswerOpen(call, WorkingDirectory, call.Argument0, call.Argument1);
+                HandleOpen(call, WorkingDirectory, call.Argument0, call.Argument1);
                 return;
             case SystemCall.OpenAt:
-                AnswerOpen(call, unchecked((int)call.Argument0), call.Argument1, call.Argument2);
+                HandleOpen(call, unchecked((int)call.Argument0), call.Argument1, call.Argument2);
                 return;
             case SystemCall.OpenAt2:
-                AnswerOpen(
+                HandleOpen(
                     call,
                     unchecked((int)call.Argument0),
                     call.Argument1,
@@ -99,8 +99,8 @@ internal sealed class ProgramCalls
                 _listener.Continue(call.Id);
                 return;
             case SystemCall.Flush or SystemCall.FlushData when IsOpenDatabase(call):
-                // Skip the fsync. The file is recreated from the log at each start, so it need not survive a power
-                // loss.
+                // Skip the fsync. The file is recreated from the Raft log at each start, and so need not survive a
+                // power loss.
                 _listener.Finish(call.Id, 0);
                 return;
         }
@@ -125,27 +125,27 @@ internal sealed class ProgramCalls
             return;
         }
 
-        int place = FindDatabase(file);
-        if (place < 0 || file == _databases[place].Shared)
+        int index = FindDatabase(file);
+        if (index < 0 || file == _databases[index].Shared)
         {
             _listener.Continue(call.Id);
         }
-        else if (file == _databases[place].Log)
+        else if (file == _databases[index].Log)
         {
-            AnswerWalWrite(call, place);
+            HandleWalWrite(call, index);
         }
-        else if (_databases[place].IsInCheckpoint())
+        else if (_databases[index].IsInCheckpoint())
         {
-            // In WAL mode only a checkpoint writes to the main file, and it copies pages that are replicated.
+            // In WAL mode only a checkpoint writes to the main file, and a checkpoint copies only replicated pages.
             _listener.Continue(call.Id);
         }
         else
         {
-            RefuseChange(call, _databases[place].Path, "a write outside of a checkpoint");
+            RefuseChange(call, _databases[index].Path, "a write outside of a checkpoint");
         }
     }
 
-    private void AnswerWalWrite(in Notification call, int place)
+    private void HandleWalWrite(in Notification call, int index)
     {
         bool isVector = (SystemCall)call.Number is not (SystemCall.Write or SystemCall.WriteAt);
         int vectors = isVector ? unchecked((int)call.Argument2) : 0;
@@ -156,34 +156,34 @@ internal sealed class ProgramCalls
         WalWrite kind =
             length < 0 ? WalWrite.Unsupported
             : length == 0 ? WalWrite.Harmless
-            : _databases[place].Classify(FindOffset(call), length, out frame);
+            : _databases[index].Classify(FindOffset(call), length, out frame);
         switch (kind)
         {
             case WalWrite.Commit:
-                _guards[place].Hold(new HeldWrite(call.Id, call.Process, call.Argument1, frame, vectors));
+                _guards[index].Hold(new HeldWrite(call.Id, call.Process, call.Argument1, frame, vectors));
                 break;
             case WalWrite.Page:
-                _guards[place].OnFrameWritten();
+                _guards[index].OnFrameWritten();
                 _listener.Continue(call.Id);
                 break;
             case WalWrite.Harmless:
                 _listener.Continue(call.Id);
                 break;
             default:
-                RefuseChange(call, $"{_databases[place].Path}-wal", "a write that isn't one header or one page");
+                RefuseChange(call, $"{_databases[index].Path}-wal", "a write other than a single header or page");
                 break;
         }
     }
 
     // These calls change a file with data that the supervisor can't read beforehand. SQLite needs none of them.
-    private void AnswerRawChange(in Notification call, ulong descriptor, string name)
+    private void HandleRawChange(in Notification call, ulong descriptor, string name)
     {
         if (
             TryIdentifyDescriptor(call.Process, descriptor, out FileIdentity file)
-            && FindDatabase(file) is >= 0 and int place
+            && FindDatabase(file) is >= 0 and int index
         )
         {
-            RefuseChange(call, _databases[place].Path, name);
+            RefuseChange(call, _databases[index].Path, name);
         }
         else
         {
@@ -191,17 +191,17 @@ internal sealed class ProgramCalls
         }
     }
 
-    // SQLite maps the WAL index, and the main file for reading (PRAGMA mmap_size). It never maps the WAL.
-    private void AnswerMap(in Notification call)
+    // SQLite maps the WAL index, and maps the main file read-only (PRAGMA mmap_size), but never maps the WAL.
+    private void HandleMap(in Notification call)
     {
         const ulong Writable = 2;
         if (
             TryIdentifyDescriptor(call.Process, call.Argument4, out FileIdentity file)
-            && FindDatabase(file) is >= 0 and int place
-            && (file == _databases[place].Log || (file == _databases[place].Main && (call.Argument2 & Writable) != 0))
+            && FindDatabase(file) is >= 0 and int index
+            && (file == _databases[index].Log || (file == _databases[index].Main && (call.Argument2 & Writable) != 0))
         )
         {
-            RefuseChange(call, _databases[place].Path, "mmap");
+            RefuseChange(call, _databases[index].Path, "mmap");
         }
         else
         {
@@ -209,7 +209,7 @@ internal sealed class ProgramCalls
         }
     }
 
-    private void AnswerOpen(in Notification call, int directory, ulong path, ulong callFlags)
+    private void HandleOpen(in Notification call, int directory, ulong path, ulong callFlags)
     {
         const int NotAFile = Linux.PathOnly | 0x10000;
         const int DoNotFollow = 0x20000;
@@ -219,23 +219,24 @@ internal sealed class ProgramCalls
             || (flags & NotAFile) != 0
             || (flags & Linux.CreateNew) == Linux.CreateNew
             || !TryIdentifyPath(call.Process, directory, path, (flags & DoNotFollow) != 0, out FileIdentity file)
-            || FindDatabase(file) is not (>= 0 and int place)
+            || FindDatabase(file) is not (>= 0 and int index)
         )
         {
             _listener.Continue(call.Id);
         }
         else if ((flags & Linux.Truncate) != 0)
         {
-            Refuse(call, _databases[place]);
+            Refuse(call, _databases[index]);
         }
-        else if (!TryOpenFor(call, _databases[place], file, flags))
+        else if (!TryOpenFor(call, _databases[index], file, flags))
         {
             _listener.Continue(call.Id);
         }
     }
 
-    // Gives the program a descriptor that the filter watches. SQLite never opens a file write-only or for appending,
-    // but programs do so to make sure that it exists: they get a descriptor on which every write fails.
+    // Gives the application a descriptor that the filter watches. SQLite never opens a file write-only or for
+    // appending, but applications do so to make sure that the file exists. They get a descriptor on which every write
+    // fails.
     private bool TryOpenFor(in Notification call, DatabaseFiles database, FileIdentity file, int flags)
     {
         const int Append = 0x400;
@@ -269,13 +270,13 @@ internal sealed class ProgramCalls
     // Plain loops are used here and below, because a capturing lambda would allocate on every write.
     private int FindDatabase(FileIdentity file)
     {
-        int place = _databases.Length - 1;
-        while (place >= 0 && !_databases[place].Has(file))
+        int index = _databases.Length - 1;
+        while (index >= 0 && !_databases[index].Has(file))
         {
-            place--;
+            index--;
         }
 
-        return place;
+        return index;
     }
 
     // Returns -1 if the offset is unknown. With pwritev2, -1 selects the file position and RWF_APPEND the file's end.
@@ -316,15 +317,16 @@ internal sealed class ProgramCalls
             _isDeniedLogged = true;
             _log(
                 LogLevel.Error,
-                $"Process {call.Process} runs as another user, whose writes the supervisor can't see. They fail. Use "
-                    + "one user for all processes, or give the container the capability SYS_PTRACE."
+                $"Process {call.Process} runs as a different user, so the supervisor can't inspect its writes and "
+                    + "they fail with an I/O error. Run "
+                    + "all processes as the same user, or give the container the SYS_PTRACE capability."
             );
         }
 
         _listener.Finish(call.Id, Linux.InputOutput);
     }
 
-    // For a process whose descriptors are hidden from the supervisor, only the arguments tell.
+    // If a process's descriptors are hidden from the supervisor, only the call's arguments can identify a WAL write.
     private bool LooksLikeWalPage(in Notification call)
     {
         bool isPage = false;
@@ -344,14 +346,14 @@ internal sealed class ProgramCalls
         return isPage;
     }
 
-    private void RefuseChange(in Notification call, string path, string how)
+    private void RefuseChange(in Notification call, string path, string method)
     {
         Refused++;
         _listener.Finish(call.Id, Linux.Busy);
         _log(
             LogLevel.Warning,
-            $"Process {call.Process} tried to change {path} with {how}, which can't be replicated. The call failed "
-                + "with \"Device or resource busy\". Change the database through SQLite."
+            $"Process {call.Process} tried to modify {path} with {method}, which can't be replicated. The call failed "
+                + "with \"Device or resource busy\". Modify the database only through SQLite."
         );
     }
 
@@ -360,7 +362,10 @@ internal sealed class ProgramCalls
         if (!_isForeignLogged)
         {
             _isForeignLogged = true;
-            _log(LogLevel.Error, $"Process {call.Process} is a program for 32 bits, which can't run under graft run.");
+            _log(
+                LogLevel.Error,
+                $"Process {call.Process} is a 32-bit executable, which graft run doesn't support. Use a 64-bit build."
+            );
         }
 
         _listener.Finish(call.Id, Linux.NoSystemCall);
@@ -372,8 +377,9 @@ internal sealed class ProgramCalls
         _listener.Finish(call.Id, Linux.Busy);
         _log(
             LogLevel.Warning,
-            $"Process {call.Process} wanted to replace, delete or empty the file of {database.Path}. It got "
-                + "\"Device or resource busy\", since the other machines would keep the old content. Change the database "
+            $"Process {call.Process} tried to replace, delete, truncate or hard-link a file of the database "
+                + $"{database.Path}, which can't be replicated. The call failed with "
+                + "\"Device or resource busy\". Modify the database only "
                 + "through SQLite."
         );
     }
@@ -403,7 +409,7 @@ internal sealed class ProgramCalls
             SystemCall.FileTruncate => FindTruncated(call),
             SystemCall.Create or SystemCall.Truncate => Find(process, WorkingDirectory, call.Argument0, isLink: false),
 
-            // Opened by a second name, the database would get a second WAL that the supervisor doesn't know.
+            // If opened through a hard link, the database would get a second WAL that the supervisor doesn't watch.
             SystemCall.Link => Find(process, WorkingDirectory, call.Argument0, isLink: true),
             SystemCall.LinkAt => Find(process, first, call.Argument1, isLink: (call.Argument4 & FollowLink) == 0),
             SystemCall.Unlink => Find(process, WorkingDirectory, call.Argument0, isLink: true),
@@ -424,7 +430,7 @@ internal sealed class ProgramCalls
             : null;
     }
 
-    // The flags of openat2 are in the program's memory.
+    // The flags of openat2 are in the application's memory.
     private static ulong ReadOpenFlags(int process, ulong how)
     {
         Span<byte> flags = stackalloc byte[8];
@@ -446,7 +452,8 @@ internal sealed class ProgramCalls
             return false;
         }
 
-        // As the program sees it, which may have another root. /proc/self would lead to the supervisor's descriptors.
+        // Resolve the path as the application does, which may have a different root directory. /proc/self must be
+        // rewritten, or it would refer to the supervisor.
         (string start, int replaced) =
             name.StartsWith("/proc/self/"u8) ? ($"/proc/{process}", "/proc/self".Length)
             : name.StartsWith("/proc/thread-self/"u8) ? ($"/proc/{process}", "/proc/thread-self".Length)

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Graft.Supervisor;
 
-/// <summary>The hidden CLI command that the node starts. It becomes the parent process of the application.</summary>
+/// <summary>
+/// The hidden CLI command that the node starts. The resulting process becomes the parent of the application.
+/// </summary>
 internal static class SupervisorCommand
 {
     /// <summary>The exit code for a failure of the supervisor itself, as opposed to the application.</summary>
@@ -14,14 +16,15 @@ internal static class SupervisorCommand
     internal static string? UnsupportedReason =>
         OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64
             ? null
-            : "graft run needs Linux on x64. Here a program can use the database through graft start: with SQL over "
-                + "HTTP, a client of libSQL, or the ADO.NET provider.";
+            : "graft run requires Linux on x64. On this platform, use graft start, and connect the application "
+                + "with SQL over "
+                + "HTTP, a libSQL client or the ADO.NET provider.";
 
     internal static int Run(string[] arguments)
     {
-        if (UnsupportedReason is { } why)
+        if (UnsupportedReason is { } reason)
         {
-            return Fail(why);
+            return Fail(reason);
         }
 
         // A crash of the supervisor, on any thread, must not leave the application running unsupervised.
@@ -52,8 +55,9 @@ internal static class SupervisorCommand
         {
             node.Log(
                 LogLevel.Warning,
-                "The limit for the resident set is set already, so processes of this run can't be found if the "
-                    + "supervisor is killed."
+                "The resident set size limit (RLIMIT_RSS) is already set, so the supervisor can't use it to mark "
+                    + "this run's processes. If the "
+                    + "supervisor is killed, leftover processes won't be found. Remove the limit to avoid this."
             );
         }
 
@@ -68,7 +72,8 @@ internal static class SupervisorCommand
         return exitCode;
     }
 
-    // Forwards signals to the application. In the foreground, the terminal already sends it the first three directly.
+    // Forwards signals to the application. In the foreground, the terminal already sends SIGHUP, SIGINT and SIGQUIT to
+    // the application directly.
     private static IEnumerable<PosixSignalRegistration> ForwardSignals(SupervisorLoop loop)
     {
         const int HangUp = 1;

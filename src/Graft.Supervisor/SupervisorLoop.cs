@@ -3,8 +3,8 @@ using System.Net.Sockets;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The single thread that handles the application's system calls and talks to the node. It blocks only for the next
-/// event, and a commit allocates nothing, so no garbage collection delays it.
+/// The single thread that handles the application's system calls and communicates with the node. The loop blocks only
+/// while waiting for the next event. Commits allocate nothing, so they are not delayed by garbage collection.
 /// </summary>
 internal sealed unsafe class SupervisorLoop : IDisposable
 {
@@ -12,7 +12,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
 
-    // The grace period for processes that the application leaves behind, and for its last commits to be decided.
+    // The grace period for processes that outlive the application, and for the application's last commits to be
+    // decided.
     private const int LeftBehindMilliseconds = 5000;
 
     private readonly NodeSocket _node;
@@ -78,8 +79,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     /// <summary>Runs the application until all of its processes have exited, and returns its exit code.</summary>
     internal int Run()
     {
-        // The application waits on this thread. Its processes are started by another thread and do not inherit this
-        // setting.
+        // The application's intercepted calls wait for this thread. The application's processes are started by another
+        // thread and do not inherit this setting.
         TimeSlice.Shorten();
         _node.SendHello(
             _run,
@@ -110,8 +111,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         return exitCode;
     }
 
-    // The majority may have a commit that the application's processes never saw. They continued without it, so it must
-    // be reverted before we exit, or the next run would see it.
+    // A majority may have a commit that the application's processes never saw. They continued without that commit, so
+    // it must be reverted before the supervisor exits, or it would appear in the next run.
     private bool IsSettling() => !_isOver && Now < _killAt && Array.Exists(_guards, guard => guard.IsUnsettled);
 
     private void Wait()
@@ -194,7 +195,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                 case NodeMessage.SignalExecuted:
                     break;
                 default:
-                    throw new IOException($"The node sent a message of unknown kind {message.Kind}.");
+                    throw new IOException($"Protocol error: the node sent a message of unknown kind {message.Kind}.");
             }
         }
 
@@ -205,7 +206,11 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     private void RefuseOldNode(int client)
     {
         _node.TrySendExecuted(client, StartedProcess.NotStarted);
-        _node.Log(LogLevel.Warning, "graft exec works again once graft run is restarted: Graft was upgraded.");
+        _node.Log(
+            LogLevel.Warning,
+            "graft exec is unavailable because Graft was upgraded while this node was running. "
+                + "Restart graft run to use graft exec."
+        );
     }
 
     private void Decide(ulong number, bool isCommitted)
@@ -230,8 +235,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _node.Log(
             LogLevel.Warning,
             hasMajority
-                ? "There is a majority again: the program's writes go on."
-                : "There is no majority: the program's writes wait, as for another writer. Reads go on."
+                ? "Quorum restored: the application's writes resume."
+                : "Quorum lost: the application's writes are blocked, as if another writer had locked the "
+                    + "database. Reads continue."
         );
 
         _nextPoll = 0;
@@ -278,8 +284,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         }
     }
 
-    // The first process represents the application, as in a container. Any processes that it leaves behind are
-    // terminated soon after it exits.
+    // The first process represents the application, as in a container. When that process exits, any remaining processes
+    // are terminated.
     private void End()
     {
         if (_processes.Program.HasEnded && !_isExitHandled)
@@ -289,7 +295,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             _killAt = Math.Min(_killAt, Now + LeftBehindMilliseconds);
             if (ProcessTree.Signal(Linux.Terminate) is > 0 and int count)
             {
-                _node.Log(LogLevel.Information, $"The program has ended, and left {count} processes. They end too.");
+                _node.Log(
+                    LogLevel.Information,
+                    $"The application exited and left {count} processes running. Terminating them."
+                );
             }
         }
 
@@ -304,8 +313,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         }
     }
 
-    // Runs on the lease thread. The loop should then exit on its own, but a hung disk can prevent that, so force an
-    // exit.
+    // Runs on the lease thread. The main loop should then exit, but a hung disk can prevent that, so force the process
+    // to exit.
     private void EndWithLease()
     {
         _isOver = true;
@@ -322,8 +331,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     }
 
     private string Summarize() =>
-        $"Run {_run} has ended: {_guards.Sum(guard => guard.Commits)} commits, {_guards.Sum(guard => guard.Repairs)} "
-        + $"taken back, {_calls.Refused} calls refused, {_allocated} bytes allocated.";
+        $"Run {_run} finished: {_guards.Sum(guard => guard.Commits)} commits replicated, "
+        + $"{_guards.Sum(guard => guard.Repairs)} "
+        + $"repairs of the replicated copy, {_calls.Refused} system calls rejected, {_allocated} bytes allocated by "
+        + "the supervisor's main loop.";
 
     private struct Awaited
     {

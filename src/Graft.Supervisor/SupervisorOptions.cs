@@ -5,7 +5,9 @@ namespace Graft.Supervisor;
 /// <summary>The command-line options with which the node starts the supervisor.</summary>
 /// <param name="Node">The path of the node's Unix socket.</param>
 /// <param name="Run">The run number.</param>
-/// <param name="Home">The node's data directory. Remaining processes of its last run are killed first.</param>
+/// <param name="Home">
+/// The node's data directory. Remaining processes of the last run with this directory are killed first.
+/// </param>
 /// <param name="IsWhole">
 /// Whether to send all pages of the databases first, because the node does not have them yet.
 /// </param>
@@ -29,30 +31,30 @@ internal sealed record SupervisorOptions(
         int end = Array.IndexOf(arguments, "--");
         if (end < 0 || end == arguments.Length - 1)
         {
-            throw new FormatException("The program to run is missing.");
+            throw new FormatException("Missing application command. Put it after --.");
         }
 
         var named = new Dictionary<string, string>(StringComparer.Ordinal);
         var databases = new List<string>();
         bool isWhole = false;
-        for (int place = 0; place < end; place++)
+        for (int index = 0; index < end; index++)
         {
-            string name = arguments[place];
+            string name = arguments[index];
             if (name == "--whole")
             {
                 isWhole = true;
             }
-            else if (name is not ("--node" or "--run" or "--home" or "--database") || ++place == end)
+            else if (name is not ("--node" or "--run" or "--home" or "--database") || ++index == end)
             {
-                throw new FormatException($"{name} isn't expected here.");
+                throw new FormatException($"Argument '{name}' is unknown or has no value.");
             }
             else if (name == "--database")
             {
-                databases.Add(PhysicalPath.ResolveDirectory(arguments[place]));
+                databases.Add(PhysicalPath.ResolveDirectory(arguments[index]));
             }
             else
             {
-                named[name] = arguments[place];
+                named[name] = arguments[index];
             }
         }
 
@@ -62,6 +64,8 @@ internal sealed record SupervisorOptions(
             && named.TryGetValue("--home", out string? home)
             && ulong.TryParse(named.GetValueOrDefault("--run"), CultureInfo.InvariantCulture, out ulong run)
             ? new SupervisorOptions(node, run, home, isWhole, databases, arguments[(end + 1)..])
-            : throw new FormatException("The socket of the node, the run, its home or the database is missing.");
+            : throw new FormatException(
+                "--node, --run (a number), --home and 1 to 255 --database options are required."
+            );
     }
 }

@@ -7,13 +7,14 @@ using Graft.Storage;
 namespace Graft.TestServer;
 
 /// <summary>
-/// An in-process Graft server for tests: a single node with its own database, on a free local port. It needs neither a
+/// An in-process Graft server for tests: a single node with its own database, on a free local port. Requires neither a
 /// cluster nor the <c>graft</c> command.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Clients use it like any other server. It never waits for a disk: its log is in memory, and its database is in a
-/// temporary directory that is deleted when the server is disposed. Don't store data in it that you need later.
+/// Clients use a test server like any other server. The server never waits for a disk: the log is in memory, and the
+/// database is in a temporary directory that is deleted when the server is disposed. Don't use a test server for data
+/// that you need later.
 /// </para>
 /// <para>Several test servers can run in one process. Thread-safe.</para>
 /// </remarks>
@@ -80,7 +81,7 @@ public sealed class GraftTestServer : IAsyncDisposable
         GraftServer? server = null;
         try
         {
-            var told = new ServerOptions
+            var serverOptions = new ServerOptions
             {
                 DataDirectory = folder,
                 Disk = new MemoryDisk(),
@@ -95,8 +96,8 @@ public sealed class GraftTestServer : IAsyncDisposable
                     (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20);
                 },
             };
-            options.Configure?.Invoke(told);
-            server = await GraftServer.StartAsync(told, cancellation);
+            options.Configure?.Invoke(serverOptions);
+            server = await GraftServer.StartAsync(serverOptions, cancellation);
             await FillAsync(server.Database, options, folder, cancellation);
             return new GraftTestServer(server, folder);
         }
@@ -115,18 +116,18 @@ public sealed class GraftTestServer : IAsyncDisposable
         CancellationToken cancellation
     )
     {
-        if (options.DatabaseFile is { } given)
+        if (options.DatabaseFile is { } path)
         {
-            // An application's latest writes may be in a WAL next to its file. The copy includes them.
+            // An application's latest writes may be in a WAL next to the database file. The copy includes them.
             string copy = Path.Combine(folder, "begin.db");
-            using (DatabaseFile file = DatabaseFile.Open(given))
+            using (DatabaseFile file = DatabaseFile.Open(path))
             {
                 file.CopyTo(copy);
             }
 
             await using (FileStream source = File.OpenRead(copy))
             {
-                ThrowIfFailed(await database.LoadAsync(source, LoadLifetime, null, cancellation), given);
+                ThrowIfFailed(await database.LoadAsync(source, LoadLifetime, null, cancellation), path);
             }
 
             File.Delete(copy);
@@ -142,11 +143,13 @@ public sealed class GraftTestServer : IAsyncDisposable
         }
     }
 
-    private static void ThrowIfFailed(SqlWritten written, string what)
+    private static void ThrowIfFailed(SqlWritten written, string source)
     {
         if (written.Answer.FirstFailure is { } failure)
         {
-            throw new InvalidOperationException($"The test server can't begin with {what}: {failure.Message}");
+            throw new InvalidOperationException(
+                $"Failed to initialize the test server from {source}: {failure.Message}"
+            );
         }
     }
 

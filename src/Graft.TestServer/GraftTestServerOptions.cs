@@ -8,14 +8,14 @@ namespace Graft.TestServer;
 public sealed class GraftTestServerOptions
 {
     /// <summary>
-    /// The path of a SQLite file to load at startup. The server copies the file and leaves it unchanged. Null for an
-    /// empty database.
+    /// The path of a SQLite file to load at startup. The server works on a copy and never modifies the original. Null
+    /// for an empty database.
     /// </summary>
     public string? DatabaseFile { get; set; }
 
     /// <summary>
-    /// SQL to run atomically at startup, such as the application's schema. It runs after <see cref="DatabaseFile"/> has
-    /// been loaded. Null to run none.
+    /// SQL to run atomically at startup, such as the application's schema. The SQL runs after
+    /// <see cref="DatabaseFile"/> has been loaded. Null to run none.
     /// </summary>
     public string? Sql { get; set; }
 

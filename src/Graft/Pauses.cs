@@ -4,11 +4,11 @@ namespace Graft;
 internal static class Pauses
 {
     /// <summary>Waits until the time has elapsed or the token is canceled. Does not throw in either case.</summary>
-    internal static async Task PauseAsync(this TimeProvider time, TimeSpan pause, CancellationToken ended)
+    internal static async Task PauseAsync(this TimeProvider time, TimeSpan pause, CancellationToken cancellationToken)
     {
         try
         {
-            await Task.Delay(pause, time, ended);
+            await Task.Delay(pause, time, cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -5,7 +5,7 @@ namespace Graft;
 /// simulator must detect each of them (docs/internals/simulation.md).
 /// </summary>
 /// <remarks>
-/// A build injects at most one (<c>-p:PlantedBug=NAME</c>), and such a build cannot be packed. The codes identify
+/// A build injects at most one bug (<c>-p:PlantedBug=NAME</c>), and such a build cannot be packed. The codes identify
 /// entries in the catalog of known bugs (the "bug museum").
 /// </remarks>
 internal static partial class Planted

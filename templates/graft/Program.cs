@@ -22,7 +22,7 @@ class Counter : IStateMachine<Add, long>
     public void Load(Stream snapshot) => _total = JsonSerializer.Deserialize<long>(snapshot);
 }
 
-// Each node adds one a second. Any node takes any command.
+// Each node adds 1 to the counter every second. Commands can be proposed on any node.
 class Ticker(RaftNode<Counter, Add, long> counter) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stopping)

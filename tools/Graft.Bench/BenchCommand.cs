@@ -50,7 +50,7 @@ internal static class BenchCommand
 
         if (args[0] != "core")
         {
-            Console.Error.WriteLine($"Expected the name of a benchmark and got '{args[0]}'. ./bench names them.");
+            Console.Error.WriteLine($"Unknown benchmark '{args[0]}'. Run ./bench --help for a list.");
             return BadArguments;
         }
 
@@ -127,7 +127,7 @@ internal static class BenchCommand
         }
 
         Console.Out.WriteLine(
-            failures.Count == 0 ? "The benchmarks run and allocate nothing." : $"{failures.Count} checks failed."
+            failures.Count == 0 ? "All benchmarks ran without allocating." : $"{failures.Count} checks failed."
         );
         return failures.Count == 0 ? Success : Failure;
     }

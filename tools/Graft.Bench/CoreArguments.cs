@@ -9,16 +9,16 @@ internal sealed record CoreArguments
     internal const string Usage = """
         usage: ./bench core [options]
 
-        Measures the consensus core alone: no network, no disk, one thread. docs/internals/benchmarks.md says what each
-        figure means and what it was on one machine.
+        Measures the consensus core on one thread, with no network or disk. See docs/internals/benchmarks.md for an
+        explanation and sample results. Defaults are in parentheses.
 
-          --nodes LIST     cluster sizes of the proposal rows, 1 to 101        (3,5)
-          --batch LIST     entries per proposal call, 1 to 4096                (1,64)
-          --seconds S      measured seconds per row, 0.05 to 600, in 5 rounds  (1)
-          --only PART      proposals, heartbeats or terms                      (all of them)
-          --rival etcd     measure etcd's raft library beside it, round by round
+          --nodes LIST     cluster sizes for the proposal benchmark, 1 to 101  (3,5)
+          --batch LIST     entries per batch, 1 to 4096                        (1,64)
+          --seconds S      measurement time per row, 0.05 to 600, in 5 rounds  (1)
+          --only PART      run only proposals, heartbeats or terms             (all)
+          --rival etcd     compare with etcd's Raft library, in interleaved rounds
           --json           print JSON instead of tables
-          --help           print this
+          --help           show this help
         """;
 
     private const int NodesMax = 101;
@@ -85,7 +85,7 @@ internal sealed record CoreArguments
             )
             {
                 error =
-                    $"{option} expects numbers from 1 to {max} with commas between them, and got {Shown(value)}. Example: {option} 3,5";
+                    $"{option} must be comma-separated numbers from 1 to {max}, but was {Shown(value)}. Example: {option} 3,5";
             }
         }
 
@@ -99,7 +99,7 @@ internal sealed record CoreArguments
             || seconds is not (>= 0.05 and <= 600)
         )
         {
-            error = $"--seconds expects a number from 0.05 to 600, and got {Shown(value)}. Example: --seconds 2.5";
+            error = $"--seconds must be a number from 0.05 to 600, but was {Shown(value)}. Example: --seconds 2.5";
         }
 
         return seconds;
@@ -117,7 +117,7 @@ internal sealed record CoreArguments
                 return BenchmarkParts.Terms;
             default:
                 error =
-                    $"--only expects proposals, heartbeats or terms, and got {Shown(value)}. Leave it out to run all three.";
+                    $"--only must be proposals, heartbeats or terms, but was {Shown(value)}. Omit it to run all three.";
                 return BenchmarkParts.All;
         }
     }
@@ -126,7 +126,7 @@ internal sealed record CoreArguments
     {
         if (value != "etcd")
         {
-            error = $"--rival expects etcd, the only rival that is set up here, and got {Shown(value)}.";
+            error = $"--rival must be etcd, but was {Shown(value)}.";
         }
 
         return true;
@@ -134,9 +134,9 @@ internal sealed record CoreArguments
 
     private static CoreArguments Unknown(CoreArguments arguments, string option, ref string? error)
     {
-        error = $"Expected an option of ./bench core and got '{option}'. The options are listed below.";
+        error = $"Unknown option '{option}' for ./bench core. The options are listed below.";
         return arguments;
     }
 
-    private static string Shown(string value) => value.Length == 0 ? "nothing" : $"'{value}'";
+    private static string Shown(string value) => value.Length == 0 ? "empty" : $"'{value}'";
 }

@@ -66,7 +66,7 @@ internal static class CoreReportText
         }
 
         Line(text, $"");
-        Line(text, $"Heartbeat round: the leader alone, and with all followers answering");
+        Line(text, $"Heartbeat round: the leader's part, and the full round with all followers responding");
         Line(text, $"  followers  leader ns  leader B  full ns  full B");
         foreach (CoreReport.HeartbeatRow row in report.Heartbeats)
         {
@@ -85,7 +85,7 @@ internal static class CoreReportText
         }
 
         Line(text, $"");
-        Line(text, $"Term of an entry, by the number of term runs in the log");
+        Line(text, $"Term lookup for an entry, by the number of term runs in the log");
         Line(text, $"  runs  random ns  newest ns     B");
         foreach (CoreReport.TermRow row in report.Terms)
         {

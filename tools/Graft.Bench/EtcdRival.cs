@@ -36,13 +36,13 @@ internal sealed class EtcdRival
         string? script = RivalScript.Find(Script);
         if (script is null)
         {
-            return new EtcdRival(null, $"etcd raft, not measured: {Script} is not above {AppContext.BaseDirectory}.");
+            return new EtcdRival(null, $"etcd raft, not measured: {Script} was not found in {AppContext.BaseDirectory} or its parent directories.");
         }
 
         (int status, string output, string errors) = RivalScript.Execute(script, ["--version"]);
         return status == 0
             ? new EtcdRival(script, output.Trim())
-            : new EtcdRival(null, $"etcd raft 3.4.23, another run: it could not be built here.\n{errors.Trim()}");
+            : new EtcdRival(null, $"etcd raft 3.4.23, results from another run: the build failed.\n{errors.Trim()}");
     }
 
     /// <summary>Runs one round in a separate process, which warms up before measuring.</summary>
@@ -69,7 +69,7 @@ internal sealed class EtcdRival
         }
 
         throw new BenchmarkFailedException(
-            $"Expected {Script} to print proposals per second and bytes per proposal; it ended with status {status} and printed '{output.Trim()}'. {errors.Trim()}"
+            $"{Script} must print proposals per second and bytes per proposal, but exited with status {status} and printed '{output.Trim()}'. {errors.Trim()}"
         );
     }
 

@@ -72,7 +72,7 @@ internal sealed class MemoryCluster
         Proposal proposal = Leader.Propose(sizes, _now);
         if (!proposal.IsAppended)
         {
-            throw new BenchmarkFailedException($"The leader refused a proposal: {proposal.Refusal}.");
+            throw new BenchmarkFailedException($"The leader rejected a proposal: {proposal.Refusal}.");
         }
 
         _logs[0].Append(proposal.First, proposal.Last, payload);
@@ -105,7 +105,7 @@ internal sealed class MemoryCluster
     /// Propagates the last commit to every follower, and verifies that all members have stored and committed the whole
     /// log.
     /// </summary>
-    /// <exception cref="BenchmarkFailedException">A member hasn't.</exception>
+    /// <exception cref="BenchmarkFailedException">A member hasn't stored and committed the whole log.</exception>
     internal void CheckAllCommitted()
     {
         // Appends may have postponed the first commit notice.
@@ -122,15 +122,15 @@ internal sealed class MemoryCluster
             if (core.CommitIndex != last || core.DurableIndex != last || core.Log.Last != Leader.Log.Last)
             {
                 throw new BenchmarkFailedException(
-                    $"Expected {core.Id} to have stored and committed everything up to {last}; its log ends at {core.Log.Last}, "
-                        + $"durable up to {core.DurableIndex}, committed up to {core.CommitIndex}."
+                    $"Expected {core.Id} to have stored and committed all entries up to {last}, but its last entry is {core.Log.Last}, "
+                        + $"its durable index is {core.DurableIndex} and its commit index is {core.CommitIndex}."
                 );
             }
 
             if (!_logs[i].Agrees(_logs[0], Leader.Log.Last))
             {
                 throw new BenchmarkFailedException(
-                    $"Expected {core.Id} to hold the leader's entry {Leader.Log.Last}; it holds another one."
+                    $"Expected {core.Id} to have the leader's entry {Leader.Log.Last}, but it has a different entry."
                 );
             }
         }
@@ -145,7 +145,7 @@ internal sealed class MemoryCluster
         if (Leader.Role != Role.Leader)
         {
             throw new BenchmarkFailedException(
-                $"Expected {Leader.Id} to lead after its campaign; it is {Leader.Role}."
+                $"Expected {Leader.Id} to be the leader after its campaign, but its role is {Leader.Role}."
             );
         }
 

@@ -64,7 +64,7 @@ internal sealed class ProposalBenchmark
             if (_cluster.Committed != last)
             {
                 throw new BenchmarkFailedException(
-                    $"Expected the proposal up to {last} to be committed within its turn; committed is {_cluster.Committed}."
+                    $"Expected the entries up to {last} to commit within one turn, but the commit index is {_cluster.Committed}."
                 );
             }
         }

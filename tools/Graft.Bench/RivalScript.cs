@@ -27,7 +27,7 @@ internal static class RivalScript
     internal static (string Script, string Version) Require(string script)
     {
         string path = Find(script)
-            ?? throw new BenchmarkFailedException($"Expected {script} above {AppContext.BaseDirectory}.");
+            ?? throw new BenchmarkFailedException($"{script} was not found in {AppContext.BaseDirectory} or its parent directories.");
         (int status, string output, string errors) = Execute(path, ["--version"]);
         return status == 0 ? (path, output.Trim()) : throw new BenchmarkFailedException(errors.Trim());
     }
@@ -41,7 +41,7 @@ internal static class RivalScript
             RedirectStandardError = true,
         };
         using Process process = Process.Start(start)
-            ?? throw new BenchmarkFailedException($"Expected {file} to start; it did not.");
+            ?? throw new BenchmarkFailedException($"Failed to start {file}.");
         string output = process.StandardOutput.ReadToEnd();
         string errors = process.StandardError.ReadToEnd();
         process.WaitForExit();

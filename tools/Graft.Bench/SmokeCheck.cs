@@ -37,8 +37,8 @@ internal static class SmokeCheck
         foreach (int runs in CoreBenchmarks.RunCounts)
         {
             var benchmark = new TermRunsBenchmark(runs);
-            Expect(failures, benchmark.MeasureRandom, $"a term among {runs} runs");
-            Expect(failures, benchmark.MeasureNewest, $"a term of the newest of {runs} runs");
+            Expect(failures, benchmark.MeasureRandom, $"a random term lookup in {runs} runs");
+            Expect(failures, benchmark.MeasureNewest, $"a term lookup in the newest of {runs} runs");
         }
 
         foreach (WireBenchmark benchmark in WireBenchmark.All)
@@ -65,7 +65,7 @@ internal static class SmokeCheck
         {
             failures.Add(
                 FormattableString.Invariant(
-                    $"Expected a follower to allocate nothing for an entry; it allocates {follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"
+                    $"Expected a follower to allocate nothing per entry, but it allocated {follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"
                 )
             );
         }
@@ -87,7 +87,7 @@ internal static class SmokeCheck
         {
             failures.Add(
                 FormattableString.Invariant(
-                    $"Expected the log's index to take at most 6.7 bytes per entry; it takes {memory.BytesPerEntry:0.00}."
+                    $"Expected the log index to use at most 6.7 bytes per entry, but it used {memory.BytesPerEntry:0.00}."
                 )
             );
         }
@@ -96,7 +96,7 @@ internal static class SmokeCheck
         {
             failures.Add(
                 FormattableString.Invariant(
-                    $"Expected an appended entry to allocate nothing; it allocates {memory.AllocatedPerEntry:0.####} bytes."
+                    $"Expected no allocation per appended entry, but measured {memory.AllocatedPerEntry:0.####} bytes."
                 )
             );
         }
@@ -116,7 +116,7 @@ internal static class SmokeCheck
         {
             failures.Add(
                 FormattableString.Invariant(
-                    $"Expected {what} to allocate nothing; it allocates {sample.Bytes:0.####} bytes."
+                    $"Expected {what} to allocate nothing, but it allocated {sample.Bytes:0.####} bytes."
                 )
             );
         }

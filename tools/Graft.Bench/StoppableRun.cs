@@ -27,7 +27,7 @@ internal static class StoppableRun
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            await Console.Error.WriteLineAsync("Stopped. Its processes have ended, and their data is removed.");
+            await Console.Error.WriteLineAsync("Interrupted. The child processes were stopped and their data removed.");
             return BenchCommand.Failure;
         }
         catch (Exception exception)

@@ -7,11 +7,11 @@ namespace Graft.Bench;
 internal sealed class TermRunsBenchmark
 {
     private const ulong EntriesPerRun = 1000;
-    private const int Questions = 4096;
+    private const int LookupCount = 4096;
 
     private readonly TermRuns _runs = new(EntryId.Zero);
-    private readonly LogIndex[] _random = new LogIndex[Questions];
-    private readonly LogIndex[] _newest = new LogIndex[Questions];
+    private readonly LogIndex[] _random = new LogIndex[LookupCount];
+    private readonly LogIndex[] _newest = new LogIndex[LookupCount];
 
     internal TermRunsBenchmark(int runs)
     {
@@ -22,7 +22,7 @@ internal sealed class TermRunsBenchmark
 
         var random = new Random(1);
         ulong last = _runs.Last.Index.Value;
-        for (int i = 0; i < Questions; i++)
+        for (int i = 0; i < LookupCount; i++)
         {
             _random[i] = new LogIndex((ulong)random.NextInt64(1, (long)last + 1));
             _newest[i] = new LogIndex(last - (ulong)random.NextInt64(0, (long)EntriesPerRun));
@@ -33,30 +33,30 @@ internal sealed class TermRunsBenchmark
 
     internal Sample MeasureNewest(TimeSpan duration) => Measure(_newest, duration);
 
-    private Sample Measure(LogIndex[] questions, TimeSpan duration)
+    private Sample Measure(LogIndex[] indexes, TimeSpan duration)
     {
-        ulong asked = 0;
+        ulong lookups = 0;
         ulong sum = 0;
         long allocated = GC.GetAllocatedBytesForCurrentThread();
         long start = Stopwatch.GetTimestamp();
         TimeSpan elapsed;
         do
         {
-            foreach (LogIndex index in questions)
+            foreach (LogIndex index in indexes)
             {
                 sum += _runs.TermAt(index).Value;
             }
 
-            asked += Questions;
+            lookups += LookupCount;
             elapsed = Stopwatch.GetElapsedTime(start);
         } while (elapsed < duration);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
 
         // Use the results, so that the compiler can't eliminate the lookups.
-        return sum >= asked
-            ? new Sample(elapsed.TotalNanoseconds / asked, (double)allocated / asked)
+        return sum >= lookups
+            ? new Sample(elapsed.TotalNanoseconds / lookups, (double)allocated / lookups)
             : throw new BenchmarkFailedException(
-                $"Expected a term of 1 or more for each of {asked} entries; they add up to {sum}."
+                $"Expected a term of at least 1 for each of {lookups} lookups, but the sum of the terms is {sum}."
             );
     }
 }

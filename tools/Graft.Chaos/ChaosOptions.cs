@@ -10,23 +10,23 @@ internal sealed record ChaosOptions
                        [--released COMMIT] [--only TEXT]
                ./chaos --gigabytes N [--rows N] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                ./chaos --judge FILE
-          Starts three machines as real processes, breaks them, and judges what clients have seen.
-          --layer run        an unchanged program with a SQLite file, under graft run
-          --layer start      the database of graft start, over HTTP, libSQL's protocol and ADO.NET
-                             Unless given, one after the other, each for half of the time
-          --minutes M        for how long faults are made; 1 unless given
-          --seed N           which faults; 1 unless given. Times are real, so the same seed doesn't give the same run
-          --network KIND     namespaces: each machine has a network of its own, which can be cut; it needs root.
-                             loopback: all on 127.0.0.1. Unless given, the first that works
-          --keep DIRECTORY   where logs, data and histories are kept. Unless given, they are kept only after a failure
-          --released COMMIT  with --layer start: builds that commit, begins with its nodes, and takes them to today's
-                             version one by one, and back. The run lasts until the last one is there
-          --only TEXT        only faults with this text in their names, such as 'disk lost'
-          --gigabytes N      measures a database of that size beside one with a tenth of it. Fails if something grows
-                             faster than the data. Each of four nodes needs six times the size on the disk
-          --rows N           with --gigabytes: how many rows the table has; a million for each gigabyte unless given.
-                             There is one client for each 10,000 rows
-          --judge FILE       judges a history.jsonl of --layer start again, and does nothing else
+          Starts three machines as real processes, injects faults, and checks the history that the clients observed.
+          --layer run        test an unmodified application with a SQLite file, under graft run
+          --layer start      test the database of graft start, over HTTP, the libSQL protocol and ADO.NET
+                             By default, both layers run in sequence, each for half of the time
+          --minutes M        how long to inject faults (default: 1)
+          --seed N           seed for choosing faults (default: 1). Timing is real, so runs with the same seed differ
+          --network KIND     namespaces: each machine has its own network, which can be partitioned; requires root.
+                             loopback: all machines use 127.0.0.1. The default is namespaces if available
+          --keep DIRECTORY   where to keep logs, data and histories. By default, they are kept only after a failure
+          --released COMMIT  with --layer start: build that commit, start its nodes, and upgrade and downgrade them one
+                             at a time. The run lasts until the last node runs the current version
+          --only TEXT        inject only faults whose names contain this text, such as 'disk lost'
+          --gigabytes N      compare a database of this size with one a tenth as large. Fails if a measurement grows
+                             faster than the data. Each of four nodes needs six times this size in disk space
+          --rows N           with --gigabytes: number of rows in the table (default: a million per gigabyte).
+                             The test runs one client per 10,000 rows
+          --judge FILE       only check a saved history.jsonl from --layer start
         """;
 
     private static readonly string[] Layers = ["run", "start"];
@@ -99,7 +99,7 @@ internal sealed record ChaosOptions
             string value =
                 place + 1 < arguments.Length && arguments[place + 1].Length > 0
                     ? arguments[place + 1]
-                    : throw new FormatException($"{name} needs a value.");
+                    : throw new FormatException($"{name} requires a value.");
             options = name switch
             {
                 "--layer" when value is "run" or "start" => options with { Layer = value },
@@ -122,24 +122,24 @@ internal sealed record ChaosOptions
                 "--only" => options with { Only = value },
                 "--keep" => options with { Keep = Path.GetFullPath(value) },
                 "--layer" or "--minutes" or "--seed" or "--network" or "--released" or "--gigabytes" or "--rows" =>
-                    throw new FormatException($"{name} can't be '{value}'."),
-                _ => throw new FormatException($"There is no option {name}."),
+                    throw new FormatException($"Invalid value '{value}' for {name}."),
+                _ => throw new FormatException($"Unknown option '{name}'."),
             };
         }
 
         if (options.Released is not null && options.Layer != "start")
         {
-            throw new FormatException("--released needs --layer start.");
+            throw new FormatException("--released requires --layer start.");
         }
 
         if (options.Gigabytes is not null && options.Layer.Length > 0)
         {
-            throw new FormatException("--gigabytes and --layer exclude each other.");
+            throw new FormatException("--gigabytes and --layer are mutually exclusive.");
         }
 
         if (options.Rows is not null && options.Gigabytes is null)
         {
-            throw new FormatException("--rows needs --gigabytes.");
+            throw new FormatException("--rows requires --gigabytes.");
         }
 
         return options.Gigabytes is { } gigabytes

@@ -29,13 +29,13 @@ if (options.Judged is { } file)
     }
     catch (Exception unread) when (unread is FormatException or IOException or UnauthorizedAccessException)
     {
-        await Console.Error.WriteLineAsync($"{file} can't be judged: {unread.Message}");
+        await Console.Error.WriteLineAsync($"Can't check {file}: {unread.Message}");
         await Console.Error.WriteLineAsync("docs/internals/chaos.md describes the format.");
         return Misused;
     }
 
     string[] wrong = [.. HistoryChecker.Check(calls)];
-    Console.WriteLine(wrong.Length == 0 ? $"passed: {calls.Count} calls" : string.Join('\n', wrong));
+    Console.WriteLine(wrong.Length == 0 ? $"passed: {calls.Count} operations" : string.Join('\n', wrong));
     return wrong.Length == 0 ? 0 : 1;
 }
 
@@ -61,7 +61,7 @@ if (!NamespaceNetwork.IsInside && options.HasNamespaces != false)
 
     if (options.HasNamespaces == true)
     {
-        await Console.Error.WriteLineAsync("Namespaces need root, and the commands unshare, ip and ss.");
+        await Console.Error.WriteLineAsync("Network namespaces require root and the commands unshare, ip and ss.");
         return Misused;
     }
 }

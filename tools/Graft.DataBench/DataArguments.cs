@@ -10,19 +10,19 @@ internal sealed record DataArguments
     internal const string Usage = """
         Usage: ./bench dotnet [options]
 
-        Measures what a .NET application does with a database, through Dapper and through Entity Framework Core: it
-        inserts a row, reads a row by its key, and runs the queries of a page. Three Graft servers with real flushes, a
-        SQLite file and a PostgreSQL server take turns. docs/internals/benchmarks.md explains.
+        Benchmarks typical .NET database access through Dapper and Entity Framework Core: inserting a row, reading a
+        row by key, and running the queries for one page. Interleaves rounds on a three-node Graft cluster with fsync
+        enabled, a SQLite file and a PostgreSQL server. See docs/internals/benchmarks.md.
 
-          --clients N,…   how many do it at once, each 1 to 1024   (1,16)
-          --seconds S     measured seconds, 0.1 to 600             (2)
-          --rounds N      how many of each, 1 to 99                (3)
-          --postgres DIR  the folder with PostgreSQL's programs    (the newest below /usr/lib/postgresql; without
-                          one, PostgreSQL is left out)
-          --dir PATH      where the data lies, in a directory that is made there and removed
-                          (the system's temporary one)
+          --clients N,…   concurrent clients, each 1 to 1024       (1,16)
+          --seconds S     seconds per measurement, 0.1 to 600      (2)
+          --rounds N      number of rounds, 1 to 99                (3)
+          --postgres DIR  directory of the PostgreSQL binaries     (the newest under /usr/lib/postgresql; if there
+                          is none, PostgreSQL is skipped)
+          --dir PATH      where to create the temporary data directory
+                          (the system's temporary directory)
           --json          print JSON instead of text
-          --help          print this
+          --help          print this help
         """;
 
     internal IReadOnlyList<int> Clients { get; private init; } = [1, 16];
@@ -58,8 +58,8 @@ internal sealed record DataArguments
             else
             {
                 error = Usage.Contains($"  {option} ", StringComparison.Ordinal)
-                    ? $"'{value}' is no value of {option}. The options are listed below."
-                    : $"Expected an option of ./bench dotnet and got '{option}'. The options are listed below.";
+                    ? $"Invalid value '{value}' for {option}. The options are listed below."
+                    : $"Unknown option '{option}' for ./bench dotnet. The options are listed below.";
             }
         }
 

@@ -14,10 +14,10 @@ internal sealed record DataReport(int Rounds, double Seconds, IReadOnlyList<Data
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"{Rounds} rounds of {Seconds:0.0} s of each in turns; the median round"
+            $"median of {Rounds} interleaved rounds of {Seconds:0.0} s each"
         );
         text.AppendLine();
-        text.AppendLine("work                    clients  database             /s     p50 ms     p99 ms");
+        text.AppendLine("workload                clients  database          ops/s     p50 ms     p99 ms");
         string last = "";
         foreach (Row row in Rows)
         {

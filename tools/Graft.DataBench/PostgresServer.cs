@@ -115,7 +115,7 @@ internal sealed class PostgresServer : IAsyncDisposable
             RedirectStandardOutput = isRead,
         };
         using Process process = Process.Start(start)
-            ?? throw new BenchmarkFailedException($"{program} was not started.");
+            ?? throw new BenchmarkFailedException($"Failed to start {program}.");
         if (isRead)
         {
             await process.StandardOutput.ReadToEndAsync(stop).WaitAsync(Patience, stop);
@@ -125,7 +125,7 @@ internal sealed class PostgresServer : IAsyncDisposable
         if (process.ExitCode != 0)
         {
             throw new BenchmarkFailedException(
-                $"{program} {string.Join(' ', arguments)} ended with status {process.ExitCode}."
+                $"{program} {string.Join(' ', arguments)} exited with status {process.ExitCode}."
             );
         }
     }

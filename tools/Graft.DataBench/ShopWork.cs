@@ -101,7 +101,7 @@ internal sealed record ShopWork(string Name, Func<Shop, int, Task> RunAsync)
     {
         if (!isRight)
         {
-            throw new Bench.BenchmarkFailedException("A database gave another answer than it should.");
+            throw new Bench.BenchmarkFailedException("A database returned an unexpected result.");
         }
     }
 

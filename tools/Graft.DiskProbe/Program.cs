@@ -1,9 +1,6 @@
 using Graft.Storage;
 
-// A writer for the "real-faults" tests, which run it where system calls fail: under strace, on a full file system, or
-// on a
-// device that loses writes. Each output line represents what a node would report to its clients, so "acknowledged" is
-// printed only after a successful fsync.
+// A writer for the "real-faults" tests, which run it where system calls fail: under strace, on a full file system, or on a device that loses writes. Each output line represents what a node would report to its clients, so "acknowledged" is printed only after a successful fsync.
 //
 //   append DIRECTORY COUNT SIZE   appends COUNT records of SIZE bytes, the odd ones from two buffers, and syncs each;
 //                                 after a failure, retries the sync and a write once
@@ -54,7 +51,7 @@ switch (mode)
         break;
 
     default:
-        throw new ArgumentException($"No such mode: {mode}", nameof(args));
+        throw new ArgumentException($"Unknown mode: {mode}", nameof(args));
 }
 
 static void Append(IDiskFile file, int count, int size)

@@ -8,24 +8,24 @@ namespace Graft.NodeProcess;
 internal sealed class InsideLoad(IReadOnlyList<GraftGroup> groups, LoadOrder order)
 {
     private bool _isMeasured;
-    private bool _goesOn = true;
+    private bool _isRunning = true;
 
-    /// <param name="say">Reports the start and the end of the measurement period.</param>
-    internal async Task<LoadResult> RunAsync(Func<string, Task> say)
+    /// <param name="report">Reports the start and the end of the measurement period.</param>
+    internal async Task<LoadResult> RunAsync(Func<string, Task> report)
     {
         Task<(List<long> Done, long Failed)>[] clients =
         [
             .. Enumerable.Range(1, order.Clients).Select(client => Task.Run(() => CallAsync((ulong)client))),
         ];
         await Task.Delay(TimeSpan.FromSeconds(order.Before));
-        await say(LoadOrder.Measuring);
+        await report(LoadOrder.Measuring);
         long start = Stopwatch.GetTimestamp();
         Volatile.Write(ref _isMeasured, true);
         await Task.Delay(TimeSpan.FromSeconds(order.Seconds));
         Volatile.Write(ref _isMeasured, false);
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
-        Volatile.Write(ref _goesOn, false);
-        await say(LoadOrder.Measured);
+        Volatile.Write(ref _isRunning, false);
+        await report(LoadOrder.Measured);
         (List<long> Done, long Failed)[] ended = await Task.WhenAll(clients);
         return LoadResult.Of(
             ended.SelectMany(static client => client.Done),
@@ -39,7 +39,7 @@ internal sealed class InsideLoad(IReadOnlyList<GraftGroup> groups, LoadOrder ord
         GraftGroup group = groups[(int)(client % (ulong)groups.Count)];
         List<long> done = [];
         long failed = 0;
-        for (ulong number = 1; Volatile.Read(ref _goesOn); number++)
+        for (ulong number = 1; Volatile.Read(ref _isRunning); number++)
         {
             long start = Stopwatch.GetTimestamp();
             try

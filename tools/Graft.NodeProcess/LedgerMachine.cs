@@ -51,7 +51,7 @@ internal sealed class LedgerMachine : IStateMachine
                 ),
                 LedgerQuery.ReportKind => Encoding.UTF8.GetBytes(Report()),
                 LedgerQuery.FiguresKind => Figures?.Invoke().Encode() ?? [],
-                _ => throw new ArgumentException($"No such query: {query.Span[0]}.", nameof(query)),
+                _ => throw new ArgumentException($"Unknown query kind: {query.Span[0]}.", nameof(query)),
             }
         );
     }
@@ -124,7 +124,7 @@ internal sealed class LedgerMachine : IStateMachine
         ulong register = BinaryPrimitives.ReadUInt64LittleEndian(command[16..]);
         if (register == LedgerCommand.Lethal)
         {
-            Environment.FailFast("The command was lethal.");
+            Environment.FailFast("Crashing on purpose: a command wrote to the register LedgerCommand.Lethal.");
         }
 
         if (!_clients.TryGetValue(client, out NumberRuns? numbers))

@@ -40,7 +40,7 @@ internal sealed record LoadOrder(int Clients, int Size, double Before, double Se
             switch (await output.ReadLineAsync(cancellation))
             {
                 case null:
-                    throw new IOException("The process that was to call itself has ended.");
+                    throw new IOException("The process that generates the load exited before it reported a result.");
                 case Measuring or Measured:
                     await edge();
                     break;

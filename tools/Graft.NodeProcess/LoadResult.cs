@@ -41,7 +41,7 @@ internal sealed record LoadResult(
         string[] words = line.Split(' ');
         return words is [Word, _, _, _, _, _, _, _]
             ? new LoadResult(Count(1), Count(2), Number(3), Number(4), Number(5), Number(6), Number(7))
-            : throw new FormatException($"Expected the result of a load and got '{line}'.");
+            : throw new FormatException($"Expected a load result, but got '{line}'.");
 
         long Count(int at) => long.Parse(words[at], CultureInfo.InvariantCulture);
 

@@ -55,7 +55,7 @@ internal sealed class NodeCaller(NodeConnections connections, int first)
         CallEnd end = await CallAsync(CallMethod.Write, open, isRepeatable: true, timeout, cancellation);
         return end.Outcome == CallOutcome.Done && WriteReply.TryRead(end.Body, out WriteResult result)
             ? result.Index.Value
-            : throw new IOException($"No session was opened ({end.Outcome}). {end.Text}");
+            : throw new IOException($"Failed to open a session ({end.Outcome}). {end.Text}");
     }
 
     internal async Task<CallEnd> CallAsync(

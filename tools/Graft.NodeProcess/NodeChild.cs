@@ -83,7 +83,7 @@ internal sealed class NodeChild : IAsyncDisposable
             UseShellExecute = false,
         };
         var child = new NodeChild(
-            Process.Start(start) ?? throw new IOException("The process of the node was not started.")
+            Process.Start(start) ?? throw new IOException("Failed to start the node process.")
         );
         try
         {
@@ -139,23 +139,23 @@ internal sealed class NodeChild : IAsyncDisposable
 
     private async Task AwaitReadyAsync(CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(Patience);
         string? line;
         try
         {
-            line = await _process.StandardOutput.ReadLineAsync(patience.Token);
+            line = await _process.StandardOutput.ReadLineAsync(timeout.Token);
         }
         catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
         {
-            throw new IOException($"The node isn't ready after {Patience.TotalSeconds:0} s. {Errors}", late);
+            throw new IOException($"The node didn't become ready within {Patience.TotalSeconds:0} s. {Errors}", late);
         }
 
         string[] words = line?.Split(' ') ?? [];
         if (words is not [NodeProcessCommand.Ready, string address, string node])
         {
-            await _process.WaitForExitAsync(patience.Token);
-            throw new IOException($"The node ended with status {_process.ExitCode}. {Errors}");
+            await _process.WaitForExitAsync(timeout.Token);
+            throw new IOException($"The node exited with status {_process.ExitCode}. {Errors}");
         }
 
         (Address, Node) = (NodeAddress.Parse(address), node);

@@ -42,7 +42,7 @@ internal sealed class NodeConnections(IReadOnlyList<NodeAddress> addresses) : IA
             && ReadReply.TryRead(reply.Body, out QueryResult result)
             && NodeFigures.TryDecode(result.Answer.Span, out NodeFigures figures)
             ? figures
-            : throw new IOException($"{connection.Address} doesn't tell its figures (status {reply.Status:x}).");
+            : throw new IOException($"{connection.Address} didn't return its statistics (status {reply.Status:x}).");
     }
 
     /// <summary>Closes an unresponsive connection, which fails the calls of its other users.</summary>

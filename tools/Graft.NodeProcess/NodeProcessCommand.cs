@@ -17,20 +17,20 @@ internal static class NodeProcessCommand
     private const string Usage = """
         usage: Graft.NodeProcess --data DIR [options]
 
-        Runs one node until SIGTERM, which stops it in order. Prints "ready ADDRESS NODE" once it serves. On an empty directory it
-        joins whom it's told to, and founds a cluster if it's told nobody.
+        Runs one node until SIGTERM, then shuts it down gracefully. Prints "ready ADDRESS NODE" once the node is
+        serving. With an empty data directory, the node joins the cluster given by --join, or else bootstraps a new one.
 
           --data DIR              the data directory
-          --listen HOST:PORT      where to listen; port 0 takes any free one        (127.0.0.1:0)
+          --listen HOST:PORT      the listen address; port 0 picks a free port      (127.0.0.1:0)
           --join HOST:PORT        a member of the cluster to join; may be repeated
-          --groups N              how many groups it has in all                     (1)
-          --election MS           the election timeout T                            (500)
-          --snapshot-log BYTES    log behind a snapshot that calls for another      (67108864)
-          --trailing ENTRIES      entries kept behind a snapshot                    (10000)
-          --segment BYTES         size of a segment of the log                      (16777216)
-          --tied                  stop at the end of standard input as well: with whoever started it. A line
-                                  "load CLIENTS BYTES BEFORE SECONDS" there has the node call itself, and one
-                                  "block SECONDS" blocks all threads of its thread pool
+          --groups N              the total number of groups                        (1)
+          --election MS           the election timeout                              (500)
+          --snapshot-log BYTES    log growth that triggers a snapshot               (67108864)
+          --trailing ENTRIES      log entries retained after a snapshot is taken    (10000)
+          --segment BYTES         the log segment size                              (16777216)
+          --tied                  also stop when standard input closes, as it does when the parent exits. The input
+                                  line "load CLIENTS BYTES BEFORE SECONDS" generates write load inside the process,
+                                  and "block SECONDS" blocks all thread pool threads
         """;
 
     internal static async Task<int> RunAsync(string[] args)
@@ -73,13 +73,13 @@ internal static class NodeProcessCommand
             }
 
             // Don't dispose the node: after a failure it guarantees nothing, and its disk may hang.
-            await Console.Error.WriteLineAsync($"The node can't go on. {await node.Failed}");
+            await Console.Error.WriteLineAsync($"The node hit a fatal error. {await node.Failed}");
             return Failure;
         }
-        catch (Exception refused)
-            when (refused is IOException or ArgumentException or StorageRefusedException or StorageFailedException)
+        catch (Exception exception)
+            when (exception is IOException or ArgumentException or StorageRefusedException or StorageFailedException)
         {
-            await Console.Error.WriteLineAsync($"The node didn't start. {refused.Message}");
+            await Console.Error.WriteLineAsync($"The node failed to start. {exception.Message}");
             return Failure;
         }
 
@@ -107,7 +107,7 @@ internal static class NodeProcessCommand
             else
             {
                 await Console.Error.WriteLineAsync(
-                    $"Expected \"load CLIENTS BYTES BEFORE SECONDS\" and got \"{line}\"."
+                    $"Expected \"load CLIENTS BYTES BEFORE SECONDS\" or \"block SECONDS\", but got \"{line}\"."
                 );
             }
         }
@@ -141,12 +141,12 @@ internal static class NodeProcessCommand
 
                 if (args.Length < 2)
                 {
-                    return $"Expected a value behind '{args[0]}', and nothing came.";
+                    return $"Missing value for '{args[0]}'.";
                 }
 
                 if (!Take(options, args[0], args[1]))
                 {
-                    return $"No such option: '{args[0]}'.";
+                    return $"Unknown option '{args[0]}'.";
                 }
 
                 args = args[2..];

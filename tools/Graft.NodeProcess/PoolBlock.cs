@@ -26,7 +26,7 @@ internal static class PoolBlock
         await input.WriteLineAsync($"{Verb} {seconds}".AsMemory(), cancellation);
         await input.FlushAsync(cancellation);
         string[] terms = (await output.ReadLineAsync(cancellation))?.Split(' ')
-            ?? throw new IOException("The process has ended.");
+            ?? throw new IOException("The process exited before it responded.");
         return (Parse(terms[0]), Parse(terms[1]));
 
         static ulong Parse(string term) => ulong.Parse(term, CultureInfo.InvariantCulture);

@@ -11,16 +11,16 @@ internal sealed class Runner : IMessageSink, ITestFrameworkDiscoveryOptions, ITe
     private readonly ConcurrentDictionary<string, object> _options = new(StringComparer.Ordinal);
     private readonly List<IXunitTestCase> _found = [];
     private readonly TaskCompletionSource _searched = new();
-    private readonly Action<Result> _tell;
+    private readonly Action<Result> _report;
 
-    private Runner(Action<Result> tell) => _tell = tell;
+    private Runner(Action<Result> report) => _report = report;
 
     /// <summary>Runs the tests, with one class per processor in parallel.</summary>
     /// <param name="wants">Selects tests by class and method, such as <c>FindTests.Find_int_key</c>.</param>
-    /// <param name="tell">Receives the results, one at a time.</param>
-    internal static async Task RunAsync(Func<string, bool> wants, Action<Result> tell)
+    /// <param name="report">Receives the results, one at a time.</param>
+    internal static async Task RunAsync(Func<string, bool> wants, Action<Result> report)
     {
-        var runner = new Runner(tell);
+        var runner = new Runner(report);
         await runner.SearchAsync();
         using var tests = new XunitTestAssemblyRunner(
             new TestAssembly(Assembly),
@@ -58,13 +58,13 @@ internal sealed class Runner : IMessageSink, ITestFrameworkDiscoveryOptions, ITe
                     _searched.TrySetResult();
                     break;
                 case ITestPassed passed:
-                    _tell(new Result(passed, Outcome.Passed, ""));
+                    _report(new Result(passed, Outcome.Passed, ""));
                     break;
                 case ITestSkipped skipped:
-                    _tell(new Result(skipped, Outcome.Skipped, skipped.Reason));
+                    _report(new Result(skipped, Outcome.Skipped, skipped.Reason));
                     break;
                 case ITestFailed failed:
-                    _tell(
+                    _report(
                         new Result(failed, Outcome.Failed, ExceptionUtility.CombineMessages(failed))
                         {
                             Trace = ExceptionUtility.CombineStackTraces(failed),
@@ -74,7 +74,7 @@ internal sealed class Runner : IMessageSink, ITestFrameworkDiscoveryOptions, ITe
                 case IFailureInformation other:
                     // For example, a fixture that fails to dispose.
                     string text = ExceptionUtility.CombineMessages(other);
-                    _tell(new Result(message.GetType().Name, "", 0, Outcome.Failed, text));
+                    _report(new Result(message.GetType().Name, "", 0, Outcome.Failed, text));
                     break;
             }
         }

@@ -6,25 +6,35 @@ namespace Graft.Swarm;
 internal sealed class Arguments
 {
     internal const string Usage = """
-        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|input --seeds N [--from S] [--rot] [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
+        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|input --seeds N [--from S] [--rot]
+                       [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
-               ./swarm --kill-table [--layer core|log|node|sqlite|program] [--budget-seeds K] [--budget SECONDS] [--only NAME,...]
-          -p:PlantedBug=NAME build with this bug planted; goes to the build, so it has to come first
-          --layer LAYER      which layer to simulate: the consensus core on simulated hosts, the write-ahead log on a simulated disk, whole nodes and their clients, such nodes with a database, or with programs that write their own SQLite file, or SQL of all kinds on three databases and plain SQLite
-          --seeds N          how many seeds to run
-          --from S           the first seed; 1 unless given
-          --seconds SIM      simulated seconds of faults per seed, before the healing; 30 unless given (core, node, sqlite, program)
-          --rot              let some seeds damage the medium (log)
-          --jobs J           threads, one seed at a time on each; the number of processors unless given
-          --budget SECONDS   start no further seed after this many seconds
-          --minutes M        the same in minutes; without --seeds, as many seeds as there's time for
-          --stop-at-first    stop at the first seed that fails
-          --trace            print every event of every seed (for one seed at a time)
+               ./swarm --kill-table [--layer core|log|node|sqlite|program] [--budget-seeds K] [--budget SECONDS]
+                       [--only NAME,...]
+          -p:PlantedBug=NAME build with this planted bug; must be the first argument
+          --layer LAYER      the layer to simulate:
+                               core     the consensus core on simulated hosts
+                               log      the write-ahead log on a simulated disk
+                               node     complete nodes and their clients
+                               sqlite   complete nodes with a SQLite database
+                               program  complete nodes with applications that write their own SQLite file
+                               input    generated SQL on three databases, compared with plain SQLite
+          --seeds N          number of seeds to run
+          --from S           the first seed (default: 1)
+          --seconds SIM      simulated seconds of faults per seed, before recovery (default: 30; core, node, sqlite
+                             and program layers)
+          --rot              corrupt stored data in some seeds (log layer)
+          --jobs J           number of threads, each running one seed at a time (default: the number of CPUs)
+          --budget SECONDS   start no new seeds after this many seconds
+          --minutes M        like --budget, in minutes; without --seeds, run seeds until the time is up
+          --stop-at-first    stop at the first failing seed
+          --trace            print every event (use with a single seed)
           --json             print the summary as one JSON object before the last line
-          --shrink           leave faults out of a seed that fails, as long as it does (node)
-          --faults N,...     only these of the faults that a seed draws, as --shrink prints them (node)
-          --kill-table       build the layer with each planted bug, and see that the simulator finds it
-          --only NAME,...    only these planted bugs
+          --shrink           remove faults from a failing seed as long as it still fails (node layer)
+          --faults N,...     inject only these of the seed's faults, as numbered by --shrink (node layer)
+          --kill-table       check that the simulator finds each planted bug of the layer (mutation testing)
+          --budget-seeds K   with --kill-table: the maximum number of seeds per planted bug
+          --only NAME,...    with --kill-table: check only these planted bugs
         """;
 
     internal bool IsKillTable { get; private set; }
@@ -94,7 +104,7 @@ internal sealed class Arguments
                     layer = value;
                     problem = value is not null
                         ? null
-                        : "--layer expects 'core', 'log', 'node', 'sqlite', 'program' or 'input', and nothing came. Write --layer core.";
+                        : "--layer requires a value: core, log, node, sqlite, program or input.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
                     arguments.IsSqlite = value == "sqlite";
@@ -133,7 +143,7 @@ internal sealed class Arguments
                 case "--only":
                     arguments.Only = value;
                     problem = value is null
-                        ? "--only expects the name of a planted bug, and nothing came. The names are in the files Planted*.cs below src."
+                        ? "--only requires the name of a planted bug. The names are in the Planted*.cs files under src."
                         : null;
                     i++;
                     break;
@@ -161,10 +171,10 @@ internal sealed class Arguments
                     break;
                 case ['-', 'p', ':', ..]:
                     problem =
-                        $"'{word}' goes to the build and has to come first, before all other arguments. Write ./swarm {word} --layer core ...";
+                        $"'{word}' is passed to the build, so it must be the first argument: ./swarm {word} --layer core ...";
                     break;
                 default:
-                    problem = $"No such argument: '{word}'. Leave it out, or see the list below.";
+                    problem = $"Unknown argument '{word}'. The options are listed below.";
                     break;
             }
         }
@@ -181,23 +191,22 @@ internal sealed class Arguments
         {
             return layer is null or "core" or "log" or "node" or "sqlite" or "program"
                 ? null
-                : $"--kill-table expects the layer 'core', 'log', 'node', 'sqlite' or 'program', and '{layer}' came. Write --layer core.";
+                : $"With --kill-table, --layer must be core, log, node, sqlite or program, but was '{layer}'.";
         }
 
         if ((IsShrinking || Faults is not null) && layer != "node")
         {
-            return $"--shrink and --faults are for whole nodes, and {(layer is null ? "no layer" : $"the layer '{layer}'")} came. Write --layer node.";
+            return $"--shrink and --faults require --layer node, but {(layer is null ? "no layer" : $"the layer '{layer}'")} was given.";
         }
 
         return layer switch
         {
             null =>
-                "--layer is missing. Write --layer core, --layer log, --layer node, --layer sqlite, --layer program or --layer input.",
+                "--layer is required. Choose core, log, node, sqlite, program or input.",
             not ("core" or "log" or "node" or "sqlite" or "program" or "input") =>
-                "--layer expects 'core', 'log', 'node', 'sqlite', 'program' or 'input', and "
-                    + $"'{layer}' came. Write --layer core.",
+                $"--layer must be core, log, node, sqlite, program or input, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
-                ? "--seeds is missing. Say how many seeds to run, for example --seeds 100, or for how long: --minutes 10."
+                ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,
         };
     }
@@ -218,7 +227,7 @@ internal sealed class Arguments
 
         problem =
             numbers.Count == 0
-                ? $"{word} expects numbers of faults, parted by commas, and {(value is null ? "nothing" : $"'{value}'")} came. --shrink prints them."
+                ? $"{word} must be a comma-separated list of fault numbers, as printed by --shrink, but was {(value is null ? "missing" : $"'{value}'")}."
                 : problem;
         return numbers;
     }
@@ -235,7 +244,7 @@ internal sealed class Arguments
         }
 
         problem =
-            $"{word} expects a whole number from {low} to {high}, and {(value is null ? "nothing" : $"'{value}'")} came. Give one.";
+            $"{word} must be an integer from {low} to {high}, but was {(value is null ? "missing" : $"'{value}'")}.";
         return low;
     }
 }

@@ -14,7 +14,7 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
 
     internal override string EventName => "events";
 
-    internal override string TraceName => "events (ms, node, what)";
+    internal override string TraceName => "events (ms, node, event)";
 
     internal override long Events => _events;
 
@@ -48,7 +48,7 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s, {EventsPerProcessorSecond / 1000:0} thousand events per second of processor time"
+                $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s, {EventsPerProcessorSecond / 1000:0} thousand events per CPU second"
             )
         );
     }
@@ -94,7 +94,7 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
         Probe[] unhit = [.. Enum.GetValues<Probe>().Where(probe => _tally[probe] == 0)];
         if (unhit.Length > 0)
         {
-            string head = $"never hit{(seeds < 500 ? " (in so short a run that means little)" : "")}:";
+            string head = $"never hit{(seeds < 500 ? " (expected in a short run)" : "")}:";
             Console.WriteLine(Columns.Wrap(head, unhit.Select(probe => probe.ToString())));
         }
     }

@@ -24,7 +24,7 @@ internal sealed class FaultShrinker(Arguments arguments)
         NodeSeedReport whole = Simulate(arguments.Faults, null);
         if (whole.Failure is null)
         {
-            Console.WriteLine($"seed {arguments.From} holds: there is nothing to shrink.");
+            Console.WriteLine($"seed {arguments.From} passes, so there is nothing to shrink.");
             return 0;
         }
 
@@ -42,7 +42,7 @@ internal sealed class FaultShrinker(Arguments arguments)
         var lines = new List<string>();
         NodeSeedReport last = Simulate(kept, lines.Add);
         Console.WriteLine(
-            $"seed {arguments.From} needs {kept.Count} of {before} faults, found in {_runs} runs: {last.Failure}"
+            $"seed {arguments.From} still fails with {kept.Count} of {before} faults (shrunk in {_runs} runs): {last.Failure}"
         );
         lines
             .Where(static line => line.Contains(" fault ", StringComparison.Ordinal))

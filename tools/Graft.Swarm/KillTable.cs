@@ -33,7 +33,7 @@ internal sealed partial class KillTable
         if (root is null)
         {
             Console.Error.WriteLine(
-                $"--kill-table builds the layer anew, and {AppContext.BaseDirectory} isn't inside a source tree (no Graft.slnx above it). Run ./swarm from a clone."
+                $"--kill-table must build from source, but {AppContext.BaseDirectory} isn't inside a source tree (no parent directory contains Graft.slnx). Run ./swarm from a clone."
             );
             return 2;
         }
@@ -47,7 +47,7 @@ internal sealed partial class KillTable
             if (unknown is not null)
             {
                 Console.Error.WriteLine(
-                    $"--only expects planted bugs, and '{unknown}' is none. The names are in {string.Join(", ", lists)}."
+                    $"Unknown planted bug '{unknown}' in --only. This layer's bugs are listed in {string.Join(", ", lists)}."
                 );
                 return 2;
             }
@@ -81,7 +81,7 @@ internal sealed partial class KillTable
         var rows = new (string Text, bool IsFound)?[bugs.Length];
         int next = -1;
         int printed = 0;
-        Console.WriteLine("| planted bug | exhibit | seeds | seconds | found by |");
+        Console.WriteLine("| planted bug | reference | seeds | seconds | found by |");
         Console.WriteLine("| --- | --- | ---: | ---: | --- |");
 
         void hunt()
@@ -177,7 +177,7 @@ internal sealed partial class KillTable
         string? summary = output.Split('\n').LastOrDefault(line => line.StartsWith('{'));
         if (hunt.ExitCode is not (0 or 1) || summary is null)
         {
-            return ($"| {bug.Name} | {bug.Exhibit} | - | - | **the run died with status {hunt.ExitCode}** |", false);
+            return ($"| {bug.Name} | {bug.Exhibit} | - | - | **the run crashed with status {hunt.ExitCode}** |", false);
         }
 
         using var json = JsonDocument.Parse(summary);
@@ -273,9 +273,9 @@ internal sealed partial class KillTable
             start.ArgumentList.Add(argument);
         }
 
-        Process started = Process.Start(start) ?? throw new InvalidOperationException("dotnet didn't start.");
-        started.ErrorDataReceived += (_, said) =>
-            Console.Error.Write(said.Data is { } line ? $"{name}: {line}{Environment.NewLine}" : "");
+        Process started = Process.Start(start) ?? throw new InvalidOperationException("Failed to start dotnet.");
+        started.ErrorDataReceived += (_, received) =>
+            Console.Error.Write(received.Data is { } line ? $"{name}: {line}{Environment.NewLine}" : "");
         started.BeginErrorReadLine();
         return started;
     }

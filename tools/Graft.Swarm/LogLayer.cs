@@ -15,7 +15,7 @@ internal sealed class LogLayer(bool allowsRot) : SeedLayer
 
     internal override string EventName => "calls";
 
-    internal override string TraceName => "steps (step, calls, what)";
+    internal override string TraceName => "steps (step, calls, event)";
 
     internal override long Events => _calls;
 
@@ -42,7 +42,7 @@ internal sealed class LogLayer(bool allowsRot) : SeedLayer
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_steps} steps, {_acknowledged} writes acknowledged, {_damages} damages, {_losses} losses reported; {seconds:0.0} s"
+                $"{_steps} steps, {_acknowledged} writes acknowledged, {_damages} corruptions injected, {_losses} data losses reported; {seconds:0.0} s"
             )
         );
 

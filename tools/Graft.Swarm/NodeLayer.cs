@@ -32,7 +32,7 @@ internal sealed class NodeLayer(
 
     internal override string EventName => "turns";
 
-    internal override string TraceName => "events (ms, who, what)";
+    internal override string TraceName => "events (ms, source, event)";
 
     internal override long Events => _turns;
 
@@ -69,7 +69,7 @@ internal sealed class NodeLayer(
         if (unhit.Length > 0)
         {
             Console.WriteLine(
-                Columns.Wrap($"never hit{(seeds < 100 ? " (in so short a run that means little)" : "")}:", unhit)
+                Columns.Wrap($"never hit{(seeds < 100 ? " (expected in a short run)" : "")}:", unhit)
             );
         }
 

@@ -42,14 +42,14 @@ internal static class PlantedBug
         if (FindUnknown(Lists) is { } unknown)
         {
             Console.Error.WriteLine(
-                $"'{unknown}' is no planted bug, so this build has none. The names are in the files Planted*.cs below src."
+                $"Unknown planted bug '{unknown}', so this build contains none. The names are in the Planted*.cs files under src."
             );
             return false;
         }
 
         if (Name is not null)
         {
-            Console.WriteLine($"planted: {Name}");
+            Console.WriteLine($"planted bug: {Name}");
         }
 
         return true;

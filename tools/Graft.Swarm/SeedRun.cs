@@ -118,7 +118,7 @@ internal sealed class SeedRun
             if (again.Digest != outcome.Digest)
             {
                 Console.WriteLine(
-                    "  The second run of this seed went otherwise: the simulation isn't deterministic. Look for that first."
+                    "  The second run of this seed differed from the first, so the simulation isn't deterministic. Fix that first."
                 );
             }
         }

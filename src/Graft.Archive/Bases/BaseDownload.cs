@@ -1,11 +1,9 @@
 namespace Graft.Archive;
 
-/// <summary>
-/// Reads a base snapshot's file sequentially from the archive. All data is verified before it is returned.
-/// </summary>
-/// <param name="store">The store that holds it.</param>
+/// <summary>Reads a base snapshot's file sequentially from the archive. Returns only verified data.</summary>
+/// <param name="store">The store that holds the base snapshot.</param>
 /// <param name="name">The base snapshot.</param>
-/// <param name="parts">Its number of parts.</param>
+/// <param name="parts">The number of parts that the file was uploaded in.</param>
 /// <param name="length">The length of the file.</param>
 /// <param name="keys">The archive's encryption keys.</param>
 internal sealed class BaseDownload(IArchiveStore store, BaseName name, int parts, long length, ArchiveKeys keys)
@@ -37,7 +35,7 @@ internal sealed class BaseDownload(IArchiveStore store, BaseName name, int parts
                     ? 0
                     : throw ArchiveException.Damaged(
                         name.ToString(),
-                        $"its parts have {_read} bytes, and the snapshot has {length}."
+                        $"the parts contain {_read} bytes in total, but {length} were expected."
                     );
             }
 

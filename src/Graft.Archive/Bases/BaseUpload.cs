@@ -4,7 +4,8 @@ namespace Graft.Archive;
 
 /// <summary>Uploads a snapshot file to an archive in parts, so that the whole file is never in memory.</summary>
 /// <remarks>
-/// The base snapshot becomes valid only with its last part, so an interrupted upload is never used. Not thread-safe.
+/// The base snapshot becomes valid only when the last part is stored, so an interrupted upload is never used. Not
+/// thread-safe.
 /// </remarks>
 /// <param name="store">The destination.</param>
 /// <param name="name">A name unique to this upload, from <see cref="BaseName.Create"/>.</param>
@@ -23,12 +24,12 @@ internal sealed class BaseUpload(
 {
     private const int PartBytesDefault = 16 * 1024 * 1024;
 
-    private readonly byte[] _piece = new byte[Math.Min(partBytes, BlockHead.ContentMax)];
+    private readonly byte[] _buffer = new byte[Math.Min(partBytes, BlockHeader.ContentMax)];
     private BasePartName? _part;
     private ReadOnlyMemory<byte> _content;
     private int _number;
 
-    /// <summary>Uploads a snapshot file exactly as it is stored on disk.</summary>
+    /// <summary>Creates an upload that copies a snapshot file from disk byte for byte.</summary>
     internal BaseUpload(IArchiveStore store, BaseName name, ArchiveKeys keys, SnapshotReader snapshot)
         : this(store, name, keys, snapshot.FileBytes, snapshot.ReadRaw, PartBytesDefault) { }
 
@@ -45,7 +46,7 @@ internal sealed class BaseUpload(
     /// <summary>The size of the uploaded parts in the archive.</summary>
     internal long Stored { get; private set; }
 
-    /// <summary>Uploads the next part. After a failure, calling it again retries the same part.</summary>
+    /// <summary>Uploads the next part. After a failure, the next call retries the same part.</summary>
     /// <exception cref="ArchiveException">The upload failed.</exception>
     /// <exception cref="SnapshotException">
     /// The snapshot is corrupt. The parts already uploaded are never used.
@@ -55,14 +56,15 @@ internal sealed class BaseUpload(
         if (_part is null)
         {
             _part = new BasePartName(name, _number, Sent + partBytes >= length ? length : null);
-            _content = Make(_part);
+            _content = SerializePart(_part);
         }
 
         if (await store.PutAsync(_part.ToString(), _content, cancellation) == PutOutcome.Other)
         {
             throw new ArchiveException(
                 ArchiveError.Failed,
-                $"{store.Location} has another object {_part} already. Begin a new upload."
+                $"Object {_part} already exists in {store.Location} with different content. "
+                    + "The upload must be restarted."
             )
             {
                 Object = _part.ToString(),
@@ -75,19 +77,19 @@ internal sealed class BaseUpload(
         _number++;
     }
 
-    private ReadOnlyMemory<byte> Make(BasePartName part)
+    private ReadOnlyMemory<byte> SerializePart(BasePartName part)
     {
         using var writer = new ObjectWriter(part, keys);
         long end = part.BytesOfAll ?? Sent + partBytes;
         for (long at = Sent; at < end; )
         {
-            int count = read(at, _piece.AsSpan(0, (int)Math.Min(_piece.Length, end - at)));
+            int count = read(at, _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, end - at)));
             if (count == 0)
             {
-                throw new EndOfStreamException($"The snapshot ends after {at} bytes and not after {length}.");
+                throw new EndOfStreamException($"The snapshot file is truncated: expected {length} bytes, found {at}.");
             }
 
-            writer.Write(_piece.AsSpan(0, count));
+            writer.Write(_buffer.AsSpan(0, count));
             at += count;
         }
 

@@ -12,6 +12,6 @@ internal static class ArchiveStores
         {
             FolderUrl folder => new FolderStore(folder.Path, time),
             BucketUrl bucket => new BucketStore(bucket, Environment.GetEnvironmentVariable, time),
-            _ => throw new ArgumentException($"{url} has no store.", nameof(url)),
+            _ => throw new ArgumentException($"Unsupported archive URL: {url}.", nameof(url)),
         };
 }

@@ -3,8 +3,8 @@ using Amazon.Runtime;
 namespace Graft.Archive;
 
 /// <summary>
-/// A bucket's credentials, from environment variables or a file. They are reloaded every minute, so rotating the ones
-/// in a file needs no restart.
+/// A bucket's credentials, from environment variables or a file. They are reloaded every minute, so credentials in a
+/// file can be rotated without a restart.
 /// </summary>
 /// <param name="file">The credentials file, or null to use the environment.</param>
 /// <param name="environment">Returns the value of an environment variable.</param>
@@ -20,7 +20,7 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
 
     private readonly Lock _gate = new();
     private ImmutableCredentials? _current;
-    private long _read;
+    private long _loadedAt;
 
     /// <summary>Describes where the credentials come from, for error messages.</summary>
     internal string Source => file is not null ? $"the file {file}" : $"{KeyId} and {Secret}";
@@ -30,10 +30,10 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
     {
         lock (_gate)
         {
-            if (_current is null || time.GetElapsedTime(_read) >= Lifetime)
+            if (_current is null || time.GetElapsedTime(_loadedAt) >= Lifetime)
             {
                 _current = Read();
-                _read = time.GetTimestamp();
+                _loadedAt = time.GetTimestamp();
             }
 
             return _current;
@@ -59,13 +59,14 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
             ? new ImmutableCredentials(id, secret, find(Token) is { Length: > 0 } token ? token : null)
             : throw Missing(
                 file is null
-                    ? $"Set {KeyId} and {Secret} for the process of Graft, or name a file: credentials=PATH."
-                    : $"Write two lines into {file}: aws_access_key_id=… and aws_secret_access_key=…."
+                    ? $"Set the environment variables {KeyId} and {Secret} for the Graft process, or add "
+                        + "credentials=PATH to the archive URL."
+                    : $"{file} must contain the lines aws_access_key_id=… and aws_secret_access_key=…."
             );
     }
 
-    // The format of ~/.aws/credentials. With several profiles, only the lines before the first profile or under
-    // [default] are used.
+    // Parses the format of ~/.aws/credentials. If the file has several profiles, only the lines before the first
+    // profile or under [default] are used.
     private static Dictionary<string, string> ReadFile(string path)
     {
         string[] lines;
@@ -75,18 +76,18 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw Missing($"{path} can't be read: {failed.Message}", failed);
+            throw Missing($"Could not read {path}: {failed.Message}", failed);
         }
 
         var found = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        bool isOurs = true;
+        bool isDefaultProfile = true;
         foreach (string line in lines.Select(static each => each.Trim()))
         {
             if (line.StartsWith('['))
             {
-                isOurs = line.Trim('[', ']', ' ') == "default";
+                isDefaultProfile = line.Trim('[', ']', ' ') == "default";
             }
-            else if (isOurs && !line.StartsWith('#') && line.Split('=', 2) is [string name, string value])
+            else if (isDefaultProfile && !line.StartsWith('#') && line.Split('=', 2) is [string name, string value])
             {
                 found[name.Trim()] = value.Trim();
             }
@@ -95,6 +96,6 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
         return found;
     }
 
-    private static ArchiveException Missing(string what, Exception? inner = null) =>
-        new(ArchiveError.Refused, $"There are no credentials for the archive. {what}", inner);
+    private static ArchiveException Missing(string detail, Exception? inner = null) =>
+        new(ArchiveError.Refused, $"No credentials were found for the archive. {detail}", inner);
 }

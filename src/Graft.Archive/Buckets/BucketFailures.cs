@@ -8,9 +8,14 @@ namespace Graft.Archive;
 /// <param name="credentials">Describes where the credentials come from, for error messages.</param>
 internal sealed class BucketFailures(BucketUrl url, string credentials)
 {
-    private static readonly string[] Wrong = ["InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidSecurity"];
+    private static readonly string[] InvalidCredentialCodes =
+    [
+        "InvalidAccessKeyId",
+        "SignatureDoesNotMatch",
+        "InvalidSecurity",
+    ];
 
-    private static readonly string[] Expired =
+    private static readonly string[] ExpiredCredentialCodes =
     [
         "ExpiredToken",
         "ExpiredTokenException",
@@ -19,7 +24,13 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
         "RequestExpired",
     ];
 
-    private static readonly string[] Busy = ["SlowDown", "RequestTimeout", "ServiceUnavailable", "TooManyRequests"];
+    private static readonly string[] ThrottlingCodes =
+    [
+        "SlowDown",
+        "RequestTimeout",
+        "ServiceUnavailable",
+        "TooManyRequests",
+    ];
 
     private static readonly string[] QuotaCodes =
     [
@@ -29,17 +40,17 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
         "XMinioAdminBucketQuotaExceeded",
     ];
 
-    private static readonly string[] OtherRegion =
+    private static readonly string[] WrongRegionCodes =
     [
         "PermanentRedirect",
         "AuthorizationHeaderMalformed",
         "IllegalLocationConstraintException",
     ];
 
-    internal ArchiveException Explain(string name, Exception failed)
+    internal ArchiveException Explain(string name, Exception exception)
     {
-        // The SDK wraps exceptions from our credentials provider in its own.
-        for (Exception? inner = failed; inner is not null; inner = inner.InnerException)
+        // The SDK wraps exceptions thrown by BucketCredentials, so look for an inner ArchiveException.
+        for (Exception? inner = exception; inner is not null; inner = inner.InnerException)
         {
             if (inner is ArchiveException ours)
             {
@@ -47,92 +58,110 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
             }
         }
 
-        (ArchiveError error, string message) = failed is AmazonServiceException { StatusCode: not 0 } answer
-            ? OfResponse(answer)
-            : (ArchiveError.Away, $"{Host} can't be reached. Look at the network, and at the endpoint. {Root(failed)}");
-        return new(error, message, failed) { Object = name };
+        (ArchiveError error, string message) = exception is AmazonServiceException { StatusCode: not 0 } response
+            ? OfResponse(response)
+            : (ArchiveError.Away, $"{Host} is unreachable. Check the network and the endpoint. {Root(exception)}");
+        return new(error, message, exception) { Object = name };
     }
 
-    internal ArchiveException TooSlow(string name, TimeSpan patience, Exception failed) =>
-        new(ArchiveError.Slow, $"{Host} hasn't answered for {patience.TotalSeconds:0} s. Look at the network.", failed)
+    internal ArchiveException TooSlow(string name, TimeSpan timeout, Exception exception) =>
+        new(
+            ArchiveError.Slow,
+            $"{Host} did not respond within {timeout.TotalSeconds:0} s. Check the network.",
+            exception
+        )
         {
             Object = name,
         };
 
-    private string Host => url.Endpoint ?? $"The storage of {url}";
+    private string Host => url.Endpoint ?? $"The storage service for {url}";
 
-    private (ArchiveError Error, string Message) OfResponse(AmazonServiceException answer)
+    private (ArchiveError Error, string Message) OfResponse(AmazonServiceException response)
     {
-        string code = answer.ErrorCode ?? "";
-        string said = $"({(int)answer.StatusCode} {code})";
-        if (Wrong.Contains(code, StringComparer.Ordinal))
+        string code = response.ErrorCode ?? "";
+        string status = $"({(int)response.StatusCode} {code})";
+        if (InvalidCredentialCodes.Contains(code, StringComparer.Ordinal))
         {
             // Some servers also return these codes for expired credentials.
             return (
                 ArchiveError.Refused,
-                $"{Host} doesn't know these credentials, or they have expired. Correct {credentials}. {said}"
+                $"{Host} rejected the credentials as invalid or expired. Check {credentials}. {status}"
             );
         }
 
-        if (Expired.Contains(code, StringComparer.Ordinal))
+        if (ExpiredCredentialCodes.Contains(code, StringComparer.Ordinal))
         {
-            return (ArchiveError.Refused, $"The credentials for {url} have expired. Renew {credentials}. {said}");
+            return (ArchiveError.Refused, $"The credentials for {url} have expired. Renew {credentials}. {status}");
         }
 
         if (code == "RequestTimeTooSkewed")
         {
-            return (ArchiveError.Refused, $"{Host} says that this machine's clock is wrong. Set it right. {said}");
+            return (
+                ArchiveError.Refused,
+                $"{Host} reports that this machine's clock is wrong. Synchronize the clock. {status}"
+            );
         }
 
         if (code == "NoSuchBucket")
         {
-            return (ArchiveError.Away, $"{Host} has no bucket '{url.Bucket}'. Create it, or correct the name. {said}");
+            return (
+                ArchiveError.Away,
+                $"{Host} has no bucket named '{url.Bucket}'. Create the bucket or correct the name. {status}"
+            );
         }
 
-        if (OtherRegion.Contains(code, StringComparer.Ordinal) || answer.StatusCode == HttpStatusCode.MovedPermanently)
+        if (
+            WrongRegionCodes.Contains(code, StringComparer.Ordinal)
+            || response.StatusCode == HttpStatusCode.MovedPermanently
+        )
         {
             return (
                 ArchiveError.Refused,
-                $"The bucket '{url.Bucket}' is in another region. Write it into the URL: region=…. {said}"
+                $"The bucket '{url.Bucket}' is in a different region. Set the correct region in the archive URL "
+                    + $"with region=…. {status}"
             );
         }
 
         if (
             QuotaCodes.Contains(code, StringComparer.Ordinal)
-            || answer.StatusCode == HttpStatusCode.InsufficientStorage
+            || response.StatusCode == HttpStatusCode.InsufficientStorage
         )
         {
-            return (ArchiveError.Full, $"{url} has no room left. Raise its quota, or delete what isn't needed. {said}");
+            return (
+                ArchiveError.Full,
+                $"{url} is out of storage space. Increase the quota or delete unneeded objects. {status}"
+            );
         }
 
         if (
-            Busy.Contains(code, StringComparer.Ordinal)
-            || answer.StatusCode
+            ThrottlingCodes.Contains(code, StringComparer.Ordinal)
+            || response.StatusCode
                 is HttpStatusCode.ServiceUnavailable
                     or HttpStatusCode.TooManyRequests
                     or HttpStatusCode.GatewayTimeout
                     or HttpStatusCode.RequestTimeout
         )
         {
-            return (ArchiveError.Slow, $"{Host} is overloaded, and asks for fewer requests. {said}");
+            return (ArchiveError.Slow, $"{Host} is overloaded or is throttling requests. {status}");
         }
 
-        return answer.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized
+        return response.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized
             ? (
                 ArchiveError.Refused,
-                $"These credentials don't permit it. For {url} they need to list, read, write and delete objects. "
-                    + said
+                "Access denied. The credentials must have permission to list, read, write and delete "
+                    + $"objects in {url}. "
+                    + status
             )
-            : (ArchiveError.Failed, $"{Host} has refused a request. {answer.Message} {said}");
+            : (ArchiveError.Failed, $"{Host} returned an error. {response.Message} {status}");
     }
 
-    private static string Root(Exception failed)
+    private static string Root(Exception exception)
     {
-        while (failed.InnerException is { } inner)
+        while (exception.InnerException is { } inner)
         {
-            failed = inner;
+            exception = inner;
         }
 
-        return failed.Message;
+        return exception.Message;
     }
 }

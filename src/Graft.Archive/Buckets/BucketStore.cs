@@ -10,8 +10,8 @@ namespace Graft.Archive;
 /// <summary>An archive in an S3 bucket, accessed through the AWS SDK.</summary>
 /// <remarks>
 /// <para>
-/// We give the SDK its credentials, region and configuration mode explicitly. Otherwise it would search for them and
-/// contact other hosts.
+/// We pass the credentials, region and configuration mode explicitly. Otherwise the SDK would try to discover them,
+/// which contacts other hosts.
 /// </para>
 /// <para>
 /// Put requests carry <c>If-None-Match: *</c>. Some servers ignore that header, so we first check whether the object
@@ -49,7 +49,7 @@ internal sealed class BucketStore : IArchiveStore
         settings.HttpClientFactory = http;
         if (url.Credentials == BucketUrl.MachineCredentials)
         {
-            _failures = new(url, "those of this machine");
+            _failures = new(url, "this machine's AWS credentials");
             _client = new(settings);
         }
         else
@@ -89,8 +89,8 @@ internal sealed class BucketStore : IArchiveStore
                     await _client.PutObjectAsync(request, token);
                     return true;
                 }
-                catch (AmazonS3Exception taken)
-                    when (taken.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
+                catch (AmazonS3Exception conflict)
+                    when (conflict.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
                 {
                     return false;
                 }
@@ -100,7 +100,7 @@ internal sealed class BucketStore : IArchiveStore
         return isStored ? PutOutcome.Stored
             : await FindAsync(name, cancellation) is { } length
                 ? await CompareAsync(name, length, content, cancellation)
-            : throw new ArchiveException(ArchiveError.Slow, $"Somebody else is writing {name}.") { Object = name };
+            : throw new ArchiveException(ArchiveError.Slow, $"Another process is writing {name}.") { Object = name };
     }
 
     public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
@@ -122,14 +122,14 @@ internal sealed class BucketStore : IArchiveStore
                         using GetObjectResponse response = await _client.GetObjectAsync(request, token);
                         return await ReadAllAsync(name, response, offset, count, token);
                     }
-                    catch (AmazonS3Exception answer)
-                        when (answer.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+                    catch (AmazonS3Exception exception)
+                        when (exception.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
                     {
                         return ReadOnlyMemory<byte>.Empty;
                     }
-                    catch (AmazonS3Exception answer) when (IsMissing(answer))
+                    catch (AmazonS3Exception exception) when (IsMissing(exception))
                     {
-                        throw ArchiveException.NotFound(Location, name, answer);
+                        throw ArchiveException.NotFound(Location, name, exception);
                     }
                 },
                 cancellation
@@ -169,7 +169,7 @@ internal sealed class BucketStore : IArchiveStore
                 {
                     await _client.DeleteObjectAsync(request, token);
                 }
-                catch (AmazonS3Exception answer) when (IsMissing(answer))
+                catch (AmazonS3Exception exception) when (IsMissing(exception))
                 {
                     // The object is already gone.
                 }
@@ -186,7 +186,7 @@ internal sealed class BucketStore : IArchiveStore
         string? region = url.Region ?? environment("AWS_REGION") ?? environment("AWS_DEFAULT_REGION");
         var settings = new AmazonS3Config
         {
-            // Otherwise the mode "auto" in the environment would make the SDK query a metadata service for its region.
+            // Otherwise, if the environment selects the mode "auto", the SDK queries a metadata service for the region.
             DefaultConfigurationMode = DefaultConfigurationMode.Standard,
             IgnoreConfiguredEndpointUrls = true,
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
@@ -207,15 +207,15 @@ internal sealed class BucketStore : IArchiveStore
         {
             throw new ArchiveException(
                 ArchiveError.Refused,
-                $"It isn't known where {url} is. Add its region, as in {url}?region=eu-central-1, or its endpoint."
+                $"No region is configured for {url}. Add a region, as in {url}?region=eu-central-1, or an endpoint."
             );
         }
 
         return settings;
     }
 
-    private static bool IsMissing(AmazonS3Exception answer) =>
-        answer.StatusCode == HttpStatusCode.NotFound && answer.ErrorCode != "NoSuchBucket";
+    private static bool IsMissing(AmazonS3Exception exception) =>
+        exception.StatusCode == HttpStatusCode.NotFound && exception.ErrorCode != "NoSuchBucket";
 
     private static MemoryStream Open(ReadOnlyMemory<byte> content) =>
         MemoryMarshal.TryGetArray(content, out ArraySegment<byte> array)
@@ -234,7 +234,7 @@ internal sealed class BucketStore : IArchiveStore
         {
             throw new ArchiveException(
                 ArchiveError.Failed,
-                "The storage doesn't send parts of objects, and an archive needs that."
+                "The storage service doesn't support range requests, which the archive requires."
             )
             {
                 Object = name,
@@ -248,7 +248,8 @@ internal sealed class BucketStore : IArchiveStore
 
     private string KeyOf(string name) => _url.Prefix.Length == 0 ? name : $"{_url.Prefix}/{name}";
 
-    // A HEAD response has no error body, so an unclear failure is repeated as a list request.
+    // Returns the object's length, or null if the object doesn't exist. A HEAD response has no error body, so after any
+    // other error we send a list request, whose response includes the error code.
     private Task<long?> FindAsync(string name, CancellationToken cancellation) =>
         RequestAsync<long?>(
             name,
@@ -264,7 +265,7 @@ internal sealed class BucketStore : IArchiveStore
                     );
                     return found.ContentLength;
                 }
-                catch (AmazonS3Exception answer) when (answer.StatusCode == HttpStatusCode.NotFound)
+                catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.NotFound)
                 {
                     return null;
                 }
@@ -295,32 +296,33 @@ internal sealed class BucketStore : IArchiveStore
             return PutOutcome.Other;
         }
 
-        ReadOnlyMemory<byte> there = await ReadAsync(name, 0, content.Length, cancellation);
-        return there.Span.SequenceEqual(content.Span) ? PutOutcome.Same : PutOutcome.Other;
+        ReadOnlyMemory<byte> existing = await ReadAsync(name, 0, content.Length, cancellation);
+        return existing.Span.SequenceEqual(content.Span) ? PutOutcome.Same : PutOutcome.Other;
     }
 
     private async Task<T> RequestAsync<T>(
         string name,
         int bytes,
-        Func<CancellationToken, Task<T>> ask,
+        Func<CancellationToken, Task<T>> send,
         CancellationToken cancellation
     )
     {
-        TimeSpan patience = BaseTimeout + TimeSpan.FromSeconds(bytes / BytesPerSecondLeast);
-        using var slow = new CancellationTokenSource(patience, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(slow.Token, cancellation);
+        TimeSpan timeout = BaseTimeout + TimeSpan.FromSeconds(bytes / BytesPerSecondLeast);
+        using var timeoutSource = new CancellationTokenSource(timeout, _time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellation);
         try
         {
             _credentials?.Check();
-            return await ask(either.Token);
+            return await send(linked.Token);
         }
-        catch (Exception failed) when (slow.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        catch (Exception exception)
+            when (timeoutSource.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
-            throw _failures.TooSlow(name, patience, failed);
+            throw _failures.TooSlow(name, timeout, exception);
         }
-        catch (Exception failed) when (failed is not ArchiveException && !cancellation.IsCancellationRequested)
+        catch (Exception exception) when (exception is not ArchiveException && !cancellation.IsCancellationRequested)
         {
-            ArchiveException explained = _failures.Explain(name, failed);
+            ArchiveException explained = _failures.Explain(name, exception);
             if (explained.Error == ArchiveError.Refused)
             {
                 _credentials?.Invalidate();

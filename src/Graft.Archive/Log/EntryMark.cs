@@ -4,8 +4,8 @@ using Graft.Storage;
 namespace Graft.Archive;
 
 /// <summary>
-/// A fingerprint that distinguishes different entries at the same index. Two clusters copied from the same one
-/// eventually differ in it.
+/// A fingerprint that distinguishes different entries at the same index. If a cluster is copied and both copies keep
+/// running, their fingerprints eventually differ.
 /// </summary>
 /// <param name="Term">The entry's term, or zero if unknown.</param>
 /// <param name="Checksum">The leader's checksum, or zero if unknown.</param>

@@ -12,7 +12,8 @@ internal static class LogFormat
     internal const int EntryHeadBytes = 20;
 
     /// <summary>
-    /// More groups than any node can lead. Keeps a corrupt count from exhausting the reader's memory.
+    /// The maximum number of runs (<see cref="LogRun"/>) in an object, which is more than the number of groups that any
+    /// node can lead. Keeps a corrupt count from exhausting the reader's memory.
     /// </summary>
     internal const int RunsMax = 1 << 20;
 
@@ -65,7 +66,7 @@ internal static class LogFormat
     }
 
     /// <summary>Parses an entry header.</summary>
-    /// <returns>The entry without its payload, and the payload's length. Null if the length is impossible.</returns>
+    /// <returns>The entry with an empty payload, and the payload's length. Null if the length is invalid.</returns>
     internal static (StoredEntry Entry, int Length)? ReadEntryHead(LogIndex index, ReadOnlySpan<byte> bytes)
     {
         var id = new EntryId(new(BinaryPrimitives.ReadUInt64LittleEndian(bytes)), index);
@@ -77,8 +78,8 @@ internal static class LogFormat
     private static bool TryReadTime(ReadOnlySpan<byte> bytes, out DateTimeOffset time)
     {
         long ticks = BinaryPrimitives.ReadInt64LittleEndian(bytes);
-        bool isOne = ticks >= -Epoch1970 && ticks <= DateTimeOffset.MaxValue.UtcTicks - Epoch1970;
-        time = isOne ? new(ticks + Epoch1970, TimeSpan.Zero) : default;
-        return isOne;
+        bool isValid = ticks >= -Epoch1970 && ticks <= DateTimeOffset.MaxValue.UtcTicks - Epoch1970;
+        time = isValid ? new(ticks + Epoch1970, TimeSpan.Zero) : default;
+        return isValid;
     }
 }

@@ -5,11 +5,12 @@ namespace Graft.Archive;
 
 /// <summary>Reads the entries of a tail or sealed segment in order.</summary>
 /// <remarks>
-/// Not thread-safe. All returned data is verified, and each entry is also checked against its leader's checksum.
+/// Not thread-safe. All returned data is verified, and each entry is also checked against the checksum that the leader
+/// computed.
 /// </remarks>
 internal sealed class LogObject : IDisposable
 {
-    // Large enough for the table of a thousand groups.
+    // The number of bytes to fetch when only the table of runs is needed. Large enough for a thousand groups.
     private const int TableRequest = 64 * 1024;
 
     private readonly ObjectReader _reader;
@@ -20,7 +21,7 @@ internal sealed class LogObject : IDisposable
 
     private LogObject(ObjectReader reader, IReadOnlyList<LogRun> runs) => (_reader, Runs) = (reader, runs);
 
-    /// <summary>The object's runs of entries, in storage order.</summary>
+    /// <summary>The object's runs (contiguous ranges of one group's entries), in storage order.</summary>
     internal IReadOnlyList<LogRun> Runs { get; }
 
     /// <summary>The run that contains the most recently read entry.</summary>
@@ -65,7 +66,9 @@ internal sealed class LogObject : IDisposable
         await _reader.ReadExactlyAsync(_head, cancellation);
         if (LogFormat.ReadEntryHead(new(Run.First.Value + _read), _head) is not var (entry, length))
         {
-            throw _reader.Damaged($"entry {Run.First.Value + _read} of group {Run.Group.Value} is too long.");
+            throw _reader.Damaged(
+                $"entry {Run.First.Value + _read} of group {Run.Group.Value} exceeds the maximum length."
+            );
         }
 
         byte[] payload = length == 0 ? [] : new byte[length];
@@ -75,10 +78,12 @@ internal sealed class LogObject : IDisposable
         _read++;
         return !entry.IsIntact
                 ? throw _reader.Damaged(
-                    $"entry {entry.Id.Index.Value} of group {Run.Group.Value} isn't what its leader wrote."
+                    $"checksum mismatch in entry {entry.Id.Index.Value} of group {Run.Group.Value}."
                 )
             : _read == Run.Count && _digest != Run.Digest
-                ? throw _reader.Damaged($"the entries of group {Run.Group.Value} aren't those that its table names.")
+                ? throw _reader.Damaged(
+                    $"the entries of group {Run.Group.Value} don't match the digest in the object's table."
+                )
             : entry;
     }
 
@@ -100,7 +105,7 @@ internal sealed class LogObject : IDisposable
             uint count = BinaryPrimitives.ReadUInt32LittleEndian(head);
             if (count is 0 or > LogFormat.RunsMax)
             {
-                throw reader.Damaged($"it can't have entries of {count} groups.");
+                throw reader.Damaged($"the object's table has an invalid row count ({count}).");
             }
 
             byte[] table = new byte[count * LogFormat.RunBytes];
@@ -109,11 +114,13 @@ internal sealed class LogObject : IDisposable
             [
                 .. table
                     .Chunk(LogFormat.RunBytes)
-                    .Select(row => LogFormat.ReadRun(row) ?? throw reader.Damaged("its table has impossible numbers.")),
+                    .Select(row =>
+                        LogFormat.ReadRun(row) ?? throw reader.Damaged("the object's table has an invalid row.")
+                    ),
             ];
             if (ObjectName.Parse(name) is LogName sealedAs && !IsNamed(sealedAs, runs))
             {
-                throw reader.Damaged("it has other entries than its name says.");
+                throw reader.Damaged("the entries don't match the object's name.");
             }
 
             return new LogObject(reader, runs);
@@ -134,7 +141,7 @@ internal sealed class LogObject : IDisposable
     {
         if (await _reader.ReadAsync(_head, cancellation) > 0)
         {
-            throw _reader.Damaged("something follows its last entry.");
+            throw _reader.Damaged("unexpected data after the last entry.");
         }
     }
 }

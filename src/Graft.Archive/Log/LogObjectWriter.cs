@@ -15,7 +15,7 @@ internal static class LogObjectWriter
         Write(name, keys, parts);
 
     /// <summary>Creates a sealed segment of a group's log.</summary>
-    /// <returns>Its name, which is derived from the entries, and its bytes.</returns>
+    /// <returns>The segment's name, which is derived from the entries, and the serialized object.</returns>
     internal static (LogName Name, ReadOnlyMemory<byte> Content) Seal(ClusterId cluster, ArchiveKeys keys, LogPart part)
     {
         LogRun run = part.Run;

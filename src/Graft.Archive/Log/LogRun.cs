@@ -2,13 +2,13 @@ using Graft.Consensus;
 
 namespace Graft.Archive;
 
-/// <summary>An object's description of a contiguous range of one group's entries.</summary>
+/// <summary>A row in a log object's table of contents. Describes a contiguous range of one group's entries.</summary>
 /// <param name="Group">The group.</param>
 /// <param name="Epoch">The cluster's epoch.</param>
 /// <param name="First">The first entry.</param>
 /// <param name="Last">The last entry.</param>
-/// <param name="Time">The latest timestamp of its entries, or the minimum time if none has one.</param>
-/// <param name="Before">The fingerprint of the preceding entry, if the writer knew it.</param>
+/// <param name="Time">The latest timestamp among the entries, or the minimum time if none has a timestamp.</param>
+/// <param name="Before">The fingerprint of the preceding entry, if known to the writer.</param>
 /// <param name="Digest">
 /// A checksum of all entry headers. All nodes of a cluster compute the same value for the same entries.
 /// </param>

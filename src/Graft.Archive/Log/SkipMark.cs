@@ -28,19 +28,19 @@ internal static class SkipMark
     )
     {
         var skipped = new List<LogIndex>();
-        byte[] nothing = new byte[1];
+        byte[] buffer = new byte[1];
         foreach (SkipName name in names)
         {
             using ObjectReader reader = await ObjectReader.OpenAsync(
                 store,
                 name.ToString(),
                 keys,
-                ObjectHead.Size * 4,
+                ObjectHeader.Size * 4,
                 cancellation
             );
-            if (await reader.ReadAsync(nothing, cancellation) > 0)
+            if (await reader.ReadAsync(buffer, cancellation) > 0)
             {
-                throw reader.Damaged("it should have no content.");
+                throw reader.Damaged("a skip marker must be empty.");
             }
 
             skipped.Add(name.Index);

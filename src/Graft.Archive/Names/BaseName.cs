@@ -10,7 +10,7 @@ namespace Graft.Archive;
 /// <param name="Group">The group.</param>
 /// <param name="Epoch">The cluster's epoch.</param>
 /// <param name="Last">The last entry that the snapshot covers.</param>
-/// <param name="Time">The latest timestamp of the entries it covers.</param>
+/// <param name="Time">The latest timestamp among the entries that the snapshot covers.</param>
 /// <param name="Upload">A random id, so that the parts of two uploads never mix.</param>
 internal sealed record BaseName(
     ClusterId Cluster,
@@ -24,12 +24,12 @@ internal sealed record BaseName(
     /// <summary>Creates a name with a new random upload id.</summary>
     internal static BaseName Create(ClusterId cluster, GroupId group, Epoch epoch, EntryId last, DateTimeOffset time)
     {
-        Span<byte> drawn = stackalloc byte[sizeof(ulong)];
-        Entropy.Fill(drawn);
-        return new(cluster, group, epoch, last, time, BitConverter.ToUInt64(drawn));
+        Span<byte> random = stackalloc byte[sizeof(ulong)];
+        Entropy.Fill(random);
+        return new(cluster, group, epoch, last, time, BitConverter.ToUInt64(random));
     }
 
-    /// <summary>Returns the name prefix shared by all its parts.</summary>
+    /// <summary>Returns the name prefix shared by all parts of this base snapshot.</summary>
     public override string ToString() =>
         $"{ObjectName.OfGroup(Cluster, Group)}{NameText.Of(Epoch.Value)}/{NameText.Base}/"
         + $"{NameText.Of(Last.Index.Value)}-{NameText.Of(Last.Term.Value)}-{NameText.Of(Time)}-{NameText.Of(Upload)}";

@@ -34,10 +34,10 @@ internal abstract record ObjectName(ClusterId Cluster)
         $"{OfCluster(cluster)}{NameText.Of(group.Value)}/";
 }
 
-/// <summary>The name of a tail, which holds the newest entries of all groups that a node leads.</summary>
+/// <summary>The name of a tail: a temporary object with the newest entries of all groups that a node leads.</summary>
 /// <param name="Cluster">The cluster.</param>
-/// <param name="Time">Its creation time, by the node's clock.</param>
-/// <param name="Node">The node that wrote it.</param>
+/// <param name="Time">The tail's creation time, by the node's clock.</param>
+/// <param name="Node">The node that wrote the tail.</param>
 /// <param name="Number">A number that is unique among that node's tails.</param>
 internal sealed record TailName(ClusterId Cluster, DateTimeOffset Time, NodeId Node, ulong Number) : ObjectName(Cluster)
 {
@@ -45,13 +45,13 @@ internal sealed record TailName(ClusterId Cluster, DateTimeOffset Time, NodeId N
         $"{OfTails(Cluster)}{NameText.Of(Time)}-{NameText.Of(Node.Value)}-{NameText.Of(Number)}";
 }
 
-/// <summary>The name of a sealed segment of one group's log.</summary>
+/// <summary>The name of a sealed segment: a permanent object with a range of one group's log.</summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Group">The group.</param>
 /// <param name="Epoch">The cluster's epoch.</param>
 /// <param name="First">The first entry.</param>
 /// <param name="Last">The last entry.</param>
-/// <param name="Time">The latest timestamp of its entries.</param>
+/// <param name="Time">The latest timestamp among the entries.</param>
 internal sealed record LogName(
     ClusterId Cluster,
     GroupId Group,

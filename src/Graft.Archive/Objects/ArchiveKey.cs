@@ -4,7 +4,7 @@ using System.Text;
 namespace Graft.Archive;
 
 /// <summary>
-/// A master key for encrypting objects. Each object's own key is derived from it and the object's salt.
+/// A master key for encrypting objects. Each object's own key is derived from the master key and the object's salt.
 /// </summary>
 internal sealed class ArchiveKey
 {
@@ -17,14 +17,16 @@ internal sealed class ArchiveKey
     {
         if (key.Length != Bytes)
         {
-            throw new ArgumentException($"A key has {Bytes} bytes, not {key.Length}.", nameof(key));
+            throw new ArgumentException($"The key must be {Bytes} bytes long, but was {key.Length}.", nameof(key));
         }
 
         _key = key;
         Id = BitConverter.ToUInt64(Derive([], "graft archive key id", sizeof(ulong)));
     }
 
-    /// <summary>The key's id, stored in every object it encrypts. It reveals nothing about the key.</summary>
+    /// <summary>
+    /// The key's id, which is stored in every object encrypted with this key and reveals nothing about the key.
+    /// </summary>
     internal ulong Id { get; }
 
     /// <summary>Reads a key file, which has one key per line as 64 hexadecimal digits.</summary>
@@ -49,7 +51,8 @@ internal sealed class ArchiveKey
         {
             throw new ArchiveException(
                 ArchiveError.WrongKey,
-                $"{path} has no key. A key is a line of 64 hexadecimal digits: openssl rand -hex 32 > {path}",
+                $"{path} is not a valid key file. Each key must be a line of 64 hexadecimal digits. "
+                    + "To generate a key, run: openssl rand -hex 32",
                 failed
             );
         }
@@ -57,7 +60,7 @@ internal sealed class ArchiveKey
         {
             throw new ArchiveException(
                 ArchiveError.WrongKey,
-                $"The key file {path} can't be read: {failed.Message}",
+                $"Could not read the key file {path}: {failed.Message}",
                 failed
             );
         }

@@ -18,7 +18,7 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
 
     /// <summary>Finds the key that encrypted an object.</summary>
     /// <param name="name">The object's name.</param>
-    /// <param name="id">The key id in its header, or zero if it is unencrypted.</param>
+    /// <param name="id">The key id in the object's header, or zero if the object is unencrypted.</param>
     /// <exception cref="ArchiveException">
     /// The key isn't available, or the object should be encrypted and isn't.
     /// </exception>
@@ -28,19 +28,23 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
         {
             return Current is null || AcceptsPlain
                 ? null
-                : throw Wrong(name, "isn't encrypted, although a key is given. So anybody may have written it.");
+                : throw Wrong(
+                    name,
+                    "is not encrypted, although a key was specified. Anyone with write access to the storage could "
+                        + "have forged it."
+                );
         }
 
         return all.FirstOrDefault(key => key.Id == id)
             ?? throw Wrong(
                 name,
                 all.Count == 0
-                    ? $"is encrypted by the key {id:x16}. Name the file that has it."
-                    : $"is encrypted by the key {id:x16}. "
-                        + $"These were given: {string.Join(", ", all.Select(static key => $"{key.Id:x16}"))}."
+                    ? $"is encrypted with key {id:x16}, but no key file was specified."
+                    : $"is encrypted with key {id:x16}, which is not in the key file. "
+                        + $"Available keys: {string.Join(", ", all.Select(static key => $"{key.Id:x16}"))}."
             );
     }
 
-    private static ArchiveException Wrong(string name, string what) =>
-        new(ArchiveError.WrongKey, $"{name} {what}") { Object = name };
+    private static ArchiveException Wrong(string name, string detail) =>
+        new(ArchiveError.WrongKey, $"{name} {detail}") { Object = name };
 }

@@ -6,8 +6,9 @@ using Graft.Consensus;
 namespace Graft.Archive;
 
 /// <summary>
-/// Computes and verifies the seal that follows each block: a checksum, or the authentication tag if encrypted. The seal
-/// binds the block to its object, the object's name and its position in the object.
+/// Computes and verifies the seal that follows each block: a checksum, or the authentication tag if the object is
+/// encrypted. The seal also covers the object's header and name and the block's position, so a block can't be moved
+/// undetected.
 /// </summary>
 internal sealed class BlockSeal : IDisposable
 {
@@ -17,18 +18,18 @@ internal sealed class BlockSeal : IDisposable
     private readonly uint _headCheck;
 
     // The associated data: the object header, the block header and the object name.
-    private readonly byte[] _sealed;
+    private readonly byte[] _associatedData;
     private ulong _number;
 
     internal BlockSeal(string name, ReadOnlySpan<byte> objectHead, ArchiveKey? key)
     {
         byte[] text = Encoding.UTF8.GetBytes(name);
-        _sealed = [.. objectHead[..ObjectHead.Size], .. new byte[BlockHead.Size], .. text];
-        _headCheck = Crc32C.Continue(Crc32C.Of(objectHead[..ObjectHead.Size]), text);
+        _associatedData = [.. objectHead[..ObjectHeader.Size], .. new byte[BlockHeader.Size], .. text];
+        _headCheck = Crc32C.Continue(Crc32C.Of(objectHead[..ObjectHeader.Size]), text);
         if (key is not null)
         {
             Span<byte> salt = stackalloc byte[16];
-            BinaryPrimitives.WriteUInt128LittleEndian(salt, ObjectHead.Read(name, objectHead).Salt);
+            BinaryPrimitives.WriteUInt128LittleEndian(salt, ObjectHeader.Read(name, objectHead).Salt);
             _cipher = key.Open(salt);
         }
     }
@@ -36,7 +37,7 @@ internal sealed class BlockSeal : IDisposable
     /// <summary>The seal's size in bytes.</summary>
     internal int Size => _cipher is null ? sizeof(uint) : AesGcm.TagByteSizes.MaxSize;
 
-    /// <summary>Seals the next block, encrypting it in place if there is a key.</summary>
+    /// <summary>Computes the next block's seal. If there is a key, also encrypts the block in place.</summary>
     internal void Seal(ReadOnlySpan<byte> head, Span<byte> body, Span<byte> seal)
     {
         if (_cipher is null)
@@ -52,8 +53,8 @@ internal sealed class BlockSeal : IDisposable
         _number++;
     }
 
-    /// <summary>Verifies the next block, decrypting it in place if there is a key.</summary>
-    /// <returns>False if it isn't the block that was written at this position.</returns>
+    /// <summary>Verifies the next block's seal. If there is a key, also decrypts the block in place.</summary>
+    /// <returns>False if the block differs from the one that was written at this position.</returns>
     internal bool TryOpen(ReadOnlySpan<byte> head, Span<byte> body, ReadOnlySpan<byte> seal)
     {
         if (_cipher is null)
@@ -98,7 +99,7 @@ internal sealed class BlockSeal : IDisposable
 
     private ReadOnlySpan<byte> AssociatedData(ReadOnlySpan<byte> head)
     {
-        head[..BlockHead.Size].CopyTo(_sealed.AsSpan(ObjectHead.Size));
-        return _sealed;
+        head[..BlockHeader.Size].CopyTo(_associatedData.AsSpan(ObjectHeader.Size));
+        return _associatedData;
     }
 }

@@ -2,7 +2,7 @@ using System.IO.Compression;
 
 namespace Graft.Archive;
 
-/// <summary>Reads one object's content sequentially. All data is verified before it is returned.</summary>
+/// <summary>Reads one object's content sequentially. Returns only verified data.</summary>
 /// <remarks>Not thread-safe. Holds one block and one request's bytes in memory.</remarks>
 internal sealed class ObjectReader : IDisposable
 {
@@ -26,23 +26,25 @@ internal sealed class ObjectReader : IDisposable
     private ObjectReader(IArchiveStore store, string name, int request, ReadOnlyMemory<byte> begin, ArchiveKeys keys)
     {
         (_store, Name, _request) = (store, name, request);
-        ObjectHead head = ObjectHead.Read(name, begin.Span);
+        ObjectHeader head = ObjectHeader.Read(name, begin.Span);
         _seal = new(name, begin.Span, keys.Find(name, head.KeyId));
         _fetched = begin.ToArray();
-        (_at, _end, _offset) = (ObjectHead.Size, begin.Length, begin.Length);
+        (_at, _end, _offset) = (ObjectHeader.Size, begin.Length, begin.Length);
         _isAllFetched = begin.Length < request;
     }
 
     /// <summary>The name of the object.</summary>
     internal string Name { get; }
 
-    /// <summary>Opens an object and verifies its header.</summary>
-    /// <param name="store">The store that holds it.</param>
+    /// <summary>Opens an object and verifies the header.</summary>
+    /// <param name="store">The store that holds the object.</param>
     /// <param name="name">The object's name.</param>
     /// <param name="keys">The archive's encryption keys.</param>
     /// <param name="request">The number of bytes to fetch per request.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    /// <exception cref="ArchiveException">The object is missing or corrupt, or its key isn't available.</exception>
+    /// <exception cref="ArchiveException">
+    /// The object is missing or corrupt, or the required key isn't available.
+    /// </exception>
     internal static async Task<ObjectReader> OpenAsync(
         IArchiveStore store,
         string name,
@@ -78,30 +80,30 @@ internal sealed class ObjectReader : IDisposable
             int read = await ReadAsync(into, cancellation);
             if (read == 0)
             {
-                throw Damaged("its content ends too early.");
+                throw Damaged("unexpected end of content.");
             }
 
             into = into[read..];
         }
     }
 
-    internal ArchiveException Damaged(string what) => ArchiveException.Damaged(Name, what);
+    internal ArchiveException Damaged(string detail) => ArchiveException.Damaged(Name, detail);
 
     public void Dispose() => _seal.Dispose();
 
     private async ValueTask ReadBlockAsync(CancellationToken cancellation)
     {
-        if (!await FetchAsync(BlockHead.Size, cancellation))
+        if (!await FetchAsync(BlockHeader.Size, cancellation))
         {
             throw Truncated();
         }
 
-        if (!BlockHead.TryRead(_fetched.AsSpan(_at), out BlockHead head))
+        if (!BlockHeader.TryRead(_fetched.AsSpan(_at), out BlockHeader head))
         {
-            throw Damaged($"what stands at byte {_offset - (_end - _at)} is no block.");
+            throw Damaged($"invalid block header at byte {_offset - (_end - _at)}.");
         }
 
-        int length = BlockHead.Size + head.Stored + _seal.Size;
+        int length = BlockHeader.Size + head.Stored + _seal.Size;
         if (!await FetchAsync(length, cancellation))
         {
             throw Truncated();
@@ -113,16 +115,16 @@ internal sealed class ObjectReader : IDisposable
         _isLast = head.Flags.HasFlag(BlockFlags.Last);
         if (_isLast && await FetchAsync(1, cancellation))
         {
-            throw Damaged("something follows its last block.");
+            throw Damaged("unexpected data after the last block.");
         }
     }
 
-    private void Open(BlockHead head, Span<byte> block)
+    private void Open(BlockHeader head, Span<byte> block)
     {
-        Span<byte> body = block.Slice(BlockHead.Size, head.Stored);
-        if (!_seal.TryOpen(block[..BlockHead.Size], body, block[^_seal.Size..]))
+        Span<byte> body = block.Slice(BlockHeader.Size, head.Stored);
+        if (!_seal.TryOpen(block[..BlockHeader.Size], body, block[^_seal.Size..]))
         {
-            throw Damaged($"its block {_blocks} has been changed, or is another object's.");
+            throw Damaged($"block {_blocks} was modified or belongs to another object.");
         }
 
         if (_content.Length < head.Content)
@@ -139,15 +141,15 @@ internal sealed class ObjectReader : IDisposable
             || length != head.Content
         )
         {
-            throw Damaged($"its block {_blocks} can't be decompressed.");
+            throw Damaged($"block {_blocks} can't be decompressed.");
         }
 
         _rest = _content.AsMemory(0, head.Content);
     }
 
-    private ArchiveException Truncated() => Damaged($"it's cut after {_offset} bytes, and more has to follow.");
+    private ArchiveException Truncated() => Damaged($"the object is truncated after {_offset} bytes.");
 
-    // Returns false if the object ends before that many bytes.
+    // Fetches until count unread bytes are buffered. Returns false if the object ends first.
     private async ValueTask<bool> FetchAsync(int count, CancellationToken cancellation)
     {
         while (_end - _at < count && !_isAllFetched)

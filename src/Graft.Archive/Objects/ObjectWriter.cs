@@ -11,23 +11,23 @@ internal sealed class ObjectWriter : IDisposable
 
     private readonly int _quality;
     private readonly BlockSeal _seal;
-    private readonly byte[] _block = ArrayPool<byte>.Shared.Rent(BlockHead.ContentMax);
-    private readonly byte[] _packed = ArrayPool<byte>.Shared.Rent(BlockHead.ContentMax);
+    private readonly byte[] _block = ArrayPool<byte>.Shared.Rent(BlockHeader.ContentMax);
+    private readonly byte[] _packed = ArrayPool<byte>.Shared.Rent(BlockHeader.ContentMax);
     private int _filled;
-    private byte[] _made = new byte[ObjectHead.Size];
-    private int _length = ObjectHead.Size;
+    private byte[] _output = new byte[ObjectHeader.Size];
+    private int _length = ObjectHeader.Size;
 
     /// <summary>Begins an object.</summary>
-    /// <param name="name">The object's name. It can be read only under this name.</param>
+    /// <param name="name">The object's name. The object can be read only under this name.</param>
     /// <param name="keys">The encryption keys, if any.</param>
     internal ObjectWriter(ObjectName name, ArchiveKeys keys)
     {
-        // The Brotli quality level, out of 11. The next level more than doubles the CPU time and saves a tenth of the
-        // storage. Tails are short-lived, so they use the fastest.
+        // The Brotli quality level, out of 11. The next higher level more than doubles the CPU time and saves a tenth
+        // of the storage. Tails are short-lived, so they use the fastest level.
         _quality = name is TailName ? 0 : 1;
         string text = name.ToString();
-        ObjectHead.Create(keys.Current).Write(text, _made);
-        _seal = new(text, _made, keys.Current);
+        ObjectHeader.Create(keys.Current).Write(text, _output);
+        _seal = new(text, _output, keys.Current);
     }
 
     /// <summary>Appends content.</summary>
@@ -35,12 +35,12 @@ internal sealed class ObjectWriter : IDisposable
     {
         while (content.Length > 0)
         {
-            if (_filled == BlockHead.ContentMax)
+            if (_filled == BlockHeader.ContentMax)
             {
                 EndBlock(BlockFlags.None);
             }
 
-            int next = Math.Min(content.Length, BlockHead.ContentMax - _filled);
+            int next = Math.Min(content.Length, BlockHeader.ContentMax - _filled);
             content[..next].CopyTo(_block.AsSpan(_filled));
             _filled += next;
             content = content[next..];
@@ -57,11 +57,13 @@ internal sealed class ObjectWriter : IDisposable
     }
 
     /// <summary>Completes the object.</summary>
-    /// <returns>Its bytes. The buffer is never reused, because a hung upload may still be reading it.</returns>
+    /// <returns>
+    /// The serialized object. The buffer is never reused, because a hung upload may still be reading from it.
+    /// </returns>
     internal ReadOnlyMemory<byte> Complete()
     {
         EndBlock(BlockFlags.Last);
-        return _made.AsMemory(0, _length);
+        return _output.AsMemory(0, _length);
     }
 
     public void Dispose()
@@ -85,22 +87,22 @@ internal sealed class ObjectWriter : IDisposable
             content = _packed.AsSpan(0, stored);
         }
 
-        Reserve(BlockHead.Size + content.Length + _seal.Size);
-        Span<byte> head = _made.AsSpan(_length, BlockHead.Size);
-        Span<byte> body = _made.AsSpan(_length + BlockHead.Size, content.Length);
+        Reserve(BlockHeader.Size + content.Length + _seal.Size);
+        Span<byte> head = _output.AsSpan(_length, BlockHeader.Size);
+        Span<byte> body = _output.AsSpan(_length + BlockHeader.Size, content.Length);
         content.CopyTo(body);
-        new BlockHead(content.Length, _filled, flags).Write(head);
-        _seal.Seal(head, body, _made.AsSpan(_length + BlockHead.Size + content.Length, _seal.Size));
-        _length += BlockHead.Size + content.Length + _seal.Size;
+        new BlockHeader(content.Length, _filled, flags).Write(head);
+        _seal.Seal(head, body, _output.AsSpan(_length + BlockHeader.Size + content.Length, _seal.Size));
+        _length += BlockHeader.Size + content.Length + _seal.Size;
         _filled = 0;
     }
 
     private void Reserve(int bytes)
     {
-        if (_made.Length - _length < bytes)
+        if (_output.Length - _length < bytes)
         {
-            int doubled = (int)Math.Min(_made.Length * 2L, Array.MaxLength);
-            Array.Resize(ref _made, Math.Max(checked(_length + bytes), doubled));
+            int doubled = (int)Math.Min(_output.Length * 2L, Array.MaxLength);
+            Array.Resize(ref _output, Math.Max(checked(_length + bytes), doubled));
         }
     }
 }

@@ -4,14 +4,14 @@ using Graft.Storage;
 
 namespace Graft.Archive;
 
-/// <summary>Rebuilds a group's database at a restore point, and can then advance it to later ones.</summary>
+/// <summary>Rebuilds a group's database at a restore point, and can then advance to later restore points.</summary>
 /// <remarks>
 /// Corrupt objects are skipped if other objects contain the same entries. If a tail is sealed and deleted during the
 /// replay, the archive is listed again. Not thread-safe.
 /// </remarks>
 /// <param name="source">The archive.</param>
 /// <param name="scratch">
-/// A dedicated working directory. It needs space for a snapshot plus three times the database.
+/// A dedicated working directory, with enough disk space for a snapshot plus three times the database's size.
 /// </param>
 /// <param name="library">The SQLite library, as in <see cref="SqliteOptions.Library"/>.</param>
 /// <param name="time">The clock.</param>
@@ -28,12 +28,12 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     private readonly HashSet<string> _excluded = new(StringComparer.Ordinal);
     private IReadOnlyList<GroupHistory>? _listed;
     private GroupHistory? _history;
-#pragma warning disable CA2213 // Disposed by the replay.
+#pragma warning disable CA2213 // Disposed by _replay.
     private SqliteStateMachine? _machine;
 #pragma warning restore CA2213
     private LogReplay? _replay;
     private Exception? _cause;
-    private int _begun;
+    private int _attempt;
     private LogIndex? _snapshot;
 
     /// <summary>Receives the number of snapshot bytes downloaded and the total.</summary>
@@ -55,25 +55,25 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     internal bool IsEnd { get; private set; }
 
     /// <summary>Restores the state at a restore point.</summary>
-    /// <param name="moment">
-    /// The restore point. In the first call it can be any. In later calls it must be later and be specified by its last
-    /// entry.
+    /// <param name="restorePoint">
+    /// The restore point. The first call accepts any restore point. Subsequent calls must specify a later one, by entry
+    /// rather than by time.
     /// </param>
     /// <param name="cancellation">Cancels the restore.</param>
-    /// <exception cref="MissingMomentException">The archive can't restore that point.</exception>
+    /// <exception cref="RestorePointUnavailableException">The archive can't restore that point.</exception>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the archive is unreadable.</exception>
-    /// <exception cref="OtherLibraryException">The nodes used a different SQLite library.</exception>
-    /// <exception cref="ApplyHaltedException">SQLite behaves differently here than it did on the nodes.</exception>
-    internal async Task GoToAsync(RestorePoint moment, CancellationToken cancellation)
+    /// <exception cref="LibraryMismatchException">The nodes used a different SQLite library.</exception>
+    /// <exception cref="ApplyHaltedException">SQLite behaves differently here than on the nodes.</exception>
+    internal async Task GoToAsync(RestorePoint restorePoint, CancellationToken cancellation)
     {
         _listed ??= await source.ListAsync(cancellation);
         while (true)
         {
-            RestorePlan plan = Plan(moment, out bool goesOn);
-            RestorePoint goal = moment.Time is null ? RestorePoint.After(plan.Last) : moment;
+            RestorePlan plan = Plan(restorePoint, out bool canResume);
+            RestorePoint goal = restorePoint.Time is null ? RestorePoint.After(plan.Last) : restorePoint;
             try
             {
-                if (!goesOn)
+                if (!canResume)
                 {
                     await BeginAsync(plan.Base, goal, cancellation);
                 }
@@ -82,24 +82,24 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                 IsEnd = plan.IsEnd;
 
                 // The time is before the first write. Report that rather than restoring an empty database.
-                if (moment.Time is not null && Time == DateTimeOffset.UnixEpoch)
+                if (restorePoint.Time is not null && Time == DateTimeOffset.UnixEpoch)
                 {
-                    throw new MissingMomentException(_listed, new(Plan: null, RestoreObstacle.TooOld), _cause);
+                    throw new RestorePointUnavailableException(_listed, new(Plan: null, RestoreObstacle.TooOld), _cause);
                 }
 
                 return;
             }
-            catch (ArchiveException unread)
-                when (unread is { Object: { } name, Error: ArchiveError.NotFound or ArchiveError.Damaged }
+            catch (ArchiveException exception)
+                when (exception is { Object: { } name, Error: ArchiveError.NotFound or ArchiveError.Damaged }
                     && _excluded.Add(name)
                 )
             {
-                // A tail is deleted once its entries are sealed. A new listing shows the segment that has them.
-                _cause = unread;
-                _listed = unread.Error == ArchiveError.NotFound ? await source.ListAsync(cancellation) : _listed;
+                // A tail is deleted after being sealed. A new listing shows the segment with the same entries.
+                _cause = exception;
+                _listed = exception.Error == ArchiveError.NotFound ? await source.ListAsync(cancellation) : _listed;
             }
 
-            moment = goal;
+            restorePoint = goal;
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         }
     }
 
-    private RestorePlan Plan(RestorePoint moment, out bool goesOn)
+    private RestorePlan Plan(RestorePoint restorePoint, out bool canResume)
     {
         GroupHistory[] histories =
         [
@@ -132,49 +132,49 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         ];
 
         // Treat the applied state as a base snapshot, so that the plan reads the log from there.
-        goesOn = _replay is not null;
-        if (goesOn && Array.Find(histories, history => history.Epoch == _history!.Epoch) is { } same)
+        canResume = _replay is not null;
+        if (canResume && Array.Find(histories, history => history.Epoch == _history!.Epoch) is { } same)
         {
             var name = new BaseName(source.Cluster, source.Group, same.Epoch, Applied, Time, Upload: 0);
             var reached = new ArchivedBase(name, Parts: 0, FileBytes: 0, Bytes: 0);
             _history = new(same.Group, same.Epoch, same.Pieces, [reached], same.Skips);
-            if (moment.PlanIn(_history).Plan is { } further)
+            if (restorePoint.PlanIn(_history).Plan is { } further)
             {
                 return further;
             }
         }
 
-        goesOn = false;
-        RestoreAnswer answer = new(Plan: null, RestoreObstacle.NotYet);
+        canResume = false;
+        RestorePlanResult result = new(Plan: null, RestoreObstacle.NotYet);
         foreach (GroupHistory history in histories)
         {
-            answer = moment.PlanIn(history);
-            if (answer.Plan is { } plan)
+            result = restorePoint.PlanIn(history);
+            if (result.Plan is { } plan)
             {
                 _history = history;
                 return plan;
             }
 
             // An earlier epoch may cover a point that is too old for this one.
-            if (answer.Obstacle != RestoreObstacle.TooOld)
+            if (result.Obstacle != RestoreObstacle.TooOld)
             {
                 break;
             }
         }
 
-        throw new MissingMomentException(histories, answer, _cause);
+        throw new RestorePointUnavailableException(histories, result, _cause);
     }
 
     private async Task BeginAsync(ArchivedBase? from, RestorePoint goal, CancellationToken cancellation)
     {
         await DisposeAsync();
         _snapshot = from?.Last;
-        if (_begun > 0)
+        if (_attempt > 0)
         {
-            Directory.Delete(Path.Join(scratch, $"{_begun}"), recursive: true);
+            Directory.Delete(Path.Join(scratch, $"{_attempt}"), recursive: true);
         }
 
-        string directory = Path.Join(scratch, $"{++_begun}");
+        string directory = Path.Join(scratch, $"{++_attempt}");
         Directory.CreateDirectory(directory);
         IReadOnlyList<LogIndex> skipped = await SkipMark.ReadAsync(
             source.Store,
@@ -204,11 +204,15 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);
             _replay = await FailIfFullAsync(LogReplay.BeginAsync(_machine, context, snapshot, options));
         }
-        catch (Exception unfit)
-            when (from is not null && unfit is SnapshotException or InvalidDataException or ArgumentException)
+        catch (Exception exception)
+            when (from is not null && exception is SnapshotException or InvalidDataException or ArgumentException)
         {
             // The snapshot is corrupt, later than the target, or includes a skipped entry. An older one may still work.
-            throw new ArchiveException(ArchiveError.Damaged, $"{from.Name} can't be used: {unfit.Message}", unfit)
+            throw new ArchiveException(
+                ArchiveError.Damaged,
+                $"Base snapshot {from.Name} is unusable: {exception.Message}",
+                exception
+            )
             {
                 Object = $"{from.Name}-",
             };
@@ -240,11 +244,11 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     {
         using BaseDownload download = from.Open(source.Store, source.Keys);
         await using FileStream target = File.Create(file);
-        byte[] piece = new byte[BlockHead.ContentMax];
+        byte[] buffer = new byte[BlockHeader.ContentMax];
         long done = 0;
-        while (await download.ReadAsync(piece, cancellation) is > 0 and int count)
+        while (await download.ReadAsync(buffer, cancellation) is > 0 and int count)
         {
-            await target.WriteAsync(piece.AsMemory(0, count), cancellation);
+            await target.WriteAsync(buffer.AsMemory(0, count), cancellation);
             done += count;
             Loading?.Invoke(done, download.Length);
         }
@@ -264,7 +268,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             {
                 // Keep only the first sentence, which names the nodes' library. The rest is advice for running a node.
                 string needed = other.Message.Split(". ")[0];
-                throw new OtherLibraryException(needed, _snapshot, halted);
+                throw new LibraryMismatchException(needed, _snapshot, halted);
             }
 
             Read = page[^1];

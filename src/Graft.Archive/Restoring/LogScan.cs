@@ -43,7 +43,7 @@ internal sealed class LogScan(GroupSource source, DateTimeOffset since) : IDispo
                 StoredEntry? entry = await _object.ReadAsync(cancellation);
                 if (entry is null)
                 {
-                    // Never reopen an object that was read to its end, even if the listing claims it has more entries.
+                    // Never reopen a fully read object, even if the listing claims that the object has more entries.
                     _excluded.Add(_name);
                     Dispose();
                 }
@@ -52,17 +52,17 @@ internal sealed class LogScan(GroupSource source, DateTimeOffset since) : IDispo
                     return entry;
                 }
             }
-            catch (ArchiveException unread) when (unread.Error is ArchiveError.NotFound or ArchiveError.Damaged)
+            catch (ArchiveException exception) when (exception.Error is ArchiveError.NotFound or ArchiveError.Damaged)
             {
                 Dispose();
                 _excluded.Add(_name);
-                if (unread.Error == ArchiveError.Damaged)
+                if (exception.Error == ArchiveError.Damaged)
                 {
-                    _unread.Add(unread);
+                    _unread.Add(exception);
                 }
                 else
                 {
-                    // A tail was sealed and deleted. A new listing shows the segment that has its entries.
+                    // A tail was sealed and deleted. A new listing shows the segment with the same entries.
                     _listed = await source.ListAsync(cancellation);
                 }
             }

@@ -19,7 +19,7 @@ internal readonly record struct RestorePoint(LogIndex? Last, DateTimeOffset? Tim
 
     internal static RestorePoint At(DateTimeOffset time) => new(Last: null, time);
 
-    internal RestoreAnswer PlanIn(GroupHistory history) =>
+    internal RestorePlanResult PlanIn(GroupHistory history) =>
         Last is { } last ? history.PlanTo(last)
         : Time is { } time ? history.PlanTo(time)
         : history.Restorable is [.., var newest] ? history.PlanTo(newest.Last)

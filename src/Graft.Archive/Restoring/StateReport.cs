@@ -9,8 +9,8 @@ namespace Graft.Archive;
 /// nodes report the same digest.
 /// </summary>
 /// <param name="Entry">The entry.</param>
-/// <param name="Digest">The digest that most of them reported.</param>
-/// <param name="Nodes">The number of nodes that reported it.</param>
+/// <param name="Digest">The digest that a majority of the reporting nodes agree on.</param>
+/// <param name="Nodes">The number of nodes that reported this digest.</param>
 internal sealed record StateReport(LogIndex Entry, UInt128 Digest, int Nodes)
 {
     private const byte Form = 8;
@@ -35,7 +35,7 @@ internal sealed record StateReport(LogIndex Entry, UInt128 Digest, int Nodes)
                     found.Add(about, reports = []);
                 }
 
-                // Count each node once. A node that reapplies the entry after a restart reports it again.
+                // Count each node once. A node that reapplies the entry after a restart sends a second report.
                 reports.TryAdd(node, digest);
             }
         }

@@ -3,7 +3,8 @@ using Graft.Consensus;
 namespace Graft.Archive;
 
 /// <summary>
-/// Verifies an archive by restoring its latest state and checking the digest against the nodes' reports along the way.
+/// Verifies an archive by restoring the latest state. Along the way, compares the state's digest with the digest that
+/// the nodes reported.
 /// </summary>
 internal static class TrialRestore
 {
@@ -14,8 +15,8 @@ internal static class TrialRestore
     /// The nodes' report that the replay matched, or null if the log has none after the last snapshot. Also the last
     /// entry known to the archive, which may not be restorable.
     /// </returns>
-    /// <exception cref="OtherStateException">The replay produced a different state.</exception>
-    /// <exception cref="MissingMomentException">Nothing can be restored.</exception>
+    /// <exception cref="StateMismatchException">The replay produced a different state.</exception>
+    /// <exception cref="RestorePointUnavailableException">Nothing can be restored.</exception>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the archive is unreadable.</exception>
     internal static async Task<(StateReport? Report, LogIndex End)> RunAsync(
         GroupSource source,
@@ -30,7 +31,7 @@ internal static class TrialRestore
             await replay.GoToAsync(RestorePoint.After(report.Entry), cancellation);
             if (await replay.DigestAsync(cancellation) != report.Digest)
             {
-                throw new OtherStateException(report);
+                throw new StateMismatchException(report);
             }
         }
 
@@ -58,5 +59,8 @@ internal static class TrialRestore
 }
 
 /// <summary>Thrown when a replay produces a different state than the nodes reported.</summary>
-internal sealed class OtherStateException(StateReport report)
-    : Exception($"The state after entry {report.Entry.Value} is another one than {report.Nodes} nodes had.");
+internal sealed class StateMismatchException(StateReport report)
+    : Exception(
+        $"The restored state after entry {report.Entry.Value} differs from the state that {report.Nodes} "
+            + "node(s) reported."
+    );

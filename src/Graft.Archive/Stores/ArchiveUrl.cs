@@ -13,26 +13,28 @@ internal abstract partial record ArchiveUrl
 
     /// <summary>Parses a location entered by a user.</summary>
     /// <returns>
-    /// Null if it is invalid, in which case <paramref name="complaint"/> explains the expected format.
+    /// Null if the location is invalid, in which case <paramref name="error"/> explains the expected format.
     /// </returns>
-    internal static ArchiveUrl? Parse(string text, out string? complaint)
+    internal static ArchiveUrl? Parse(string text, out string? error)
     {
-        complaint = null;
+        error = null;
         if (text.StartsWith(S3, StringComparison.Ordinal))
         {
-            return ParseBucket(text, out complaint);
+            return ParseBucket(text, out error);
         }
 
         if (text.Length == 0 || Scheme().IsMatch(text))
         {
-            complaint = $"'{text}' is no archive. Write s3://BUCKET/PREFIX?region=REGION, or the path of a folder.";
+            error =
+                $"'{text}' is not a valid archive location. Expected s3://BUCKET/PREFIX?region=REGION or a "
+                + "directory path.";
             return null;
         }
 
         return new FolderUrl(Path.GetFullPath(text));
     }
 
-    private static BucketUrl? ParseBucket(string text, out string? complaint)
+    private static BucketUrl? ParseBucket(string text, out string? error)
     {
         string[] halves = text[S3.Length..].Split('?', 2);
         string[] path = halves[0].Split('/', 2);
@@ -43,20 +45,22 @@ internal abstract partial record ArchiveUrl
             string[] pair = option.Split('=', 2);
             if (pair.Length != 2 || pair[1].Length == 0 || !Known.Contains(pair[0], StringComparer.Ordinal))
             {
-                complaint = $"'{text}' has '{option}', which isn't known. Write region=…, endpoint=… or credentials=….";
+                error = $"'{text}' has an invalid option '{option}'. Expected region=…, endpoint=… or credentials=….";
                 return null;
             }
 
             options[pair[0]] = Uri.UnescapeDataString(pair[1]);
         }
 
-        complaint =
-            !Bucket().IsMatch(path[0]) ? $"'{text}' names no bucket. Write s3://BUCKET/PREFIX."
-            : !Prefix().IsMatch(prefix) ? $"The prefix '{prefix}' may have letters, digits and . _ - / only."
+        error =
+            !Bucket().IsMatch(path[0]) ? $"'{text}' has no valid bucket name. Expected s3://BUCKET/PREFIX."
+            : !Prefix().IsMatch(prefix)
+                ? $"The prefix '{prefix}' must contain only letters, digits, periods, underscores, hyphens and slashes."
             : options.TryGetValue("endpoint", out string? endpoint) && !IsEndpoint(endpoint)
-                ? "The endpoint is no address. Write endpoint=https://HOST:PORT, without a name or a password."
+                ? "The endpoint is not a valid URL. Expected endpoint=https://HOST:PORT, without a "
+                    + "username or password."
             : null;
-        return complaint is null
+        return error is null
             ? new BucketUrl(
                 path[0],
                 prefix,
@@ -83,13 +87,13 @@ internal abstract partial record ArchiveUrl
 }
 
 /// <summary>A local or mounted directory.</summary>
-/// <param name="Path">Its full path.</param>
+/// <param name="Path">The directory's full path.</param>
 internal sealed record FolderUrl(string Path) : ArchiveUrl
 {
     public override string ToString() => Path;
 }
 
-/// <summary>A bucket in an S3-compatible storage.</summary>
+/// <summary>A bucket in an S3-compatible storage service.</summary>
 /// <param name="Bucket">The bucket's name.</param>
 /// <param name="Prefix">The prefix of all object names, without a trailing slash. May be empty.</param>
 /// <param name="Region">The bucket's region.</param>
@@ -101,8 +105,8 @@ internal sealed record BucketUrl(string Bucket, string Prefix, string? Region, s
     : ArchiveUrl
 {
     /// <summary>
-    /// The value of <see cref="Credentials"/> that lets the AWS SDK search for credentials itself. That search contacts
-    /// other hosts, so it happens only if the user opts in with this value.
+    /// The value of <see cref="Credentials"/> that lets the AWS SDK discover credentials automatically. Discovery
+    /// contacts other hosts, so the user must opt in with this value.
     /// </summary>
     internal const string MachineCredentials = "machine";
 

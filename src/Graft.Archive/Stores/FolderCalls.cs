@@ -3,9 +3,9 @@ using Graft.Storage;
 namespace Graft.Archive;
 
 /// <summary>Runs calls to a disk that may hang, such as a network mount whose server is down.</summary>
-/// <param name="place">The directory, for error messages.</param>
+/// <param name="location">The directory, for error messages.</param>
 /// <param name="time">The clock.</param>
-internal sealed class FolderCalls(string place, TimeProvider time) : IDisposable
+internal sealed class FolderCalls(string location, TimeProvider time) : IDisposable
 {
     /// <summary>How long a caller waits before the call is reported as timed out.</summary>
     internal static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
@@ -18,19 +18,18 @@ internal sealed class FolderCalls(string place, TimeProvider time) : IDisposable
     /// </summary>
     internal async Task<T> RunAsync<T>(string name, Func<T> call, CancellationToken cancellation)
     {
-        using var patience = new CancellationTokenSource(CallTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellation);
+        using var timeout = new CancellationTokenSource(CallTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            await _free.WaitAsync(either.Token);
-            return await RunAndFreeAsync(call).WaitAsync(either.Token);
+            await _free.WaitAsync(linked.Token);
+            return await RunAndFreeAsync(call).WaitAsync(linked.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new ArchiveException(
                 ArchiveError.Slow,
-                $"{place} hasn't answered for {CallTimeout.TotalSeconds:0} s. "
-                    + "Is its disk or its file server all right?"
+                $"{location} did not respond within {CallTimeout.TotalSeconds:0} s. Check the disk or file server."
             )
             {
                 Object = name,
@@ -69,22 +68,23 @@ internal sealed class FolderCalls(string place, TimeProvider time) : IDisposable
     private ArchiveException Explain(string name, DiskException failed) =>
         failed.Error switch
         {
-            DiskError.NotFound => ArchiveException.NotFound(place, name, failed),
+            DiskError.NotFound => ArchiveException.NotFound(location, name, failed),
             DiskError.NoSpace => New(
                 ArchiveError.Full,
-                $"{place} has no space left. Free some, or give it a larger disk.",
+                $"No space left in {location}. Free up disk space or use a larger disk.",
                 name,
                 failed
             ),
             DiskError.Denied => New(
                 ArchiveError.Refused,
-                $"Graft may not write to {place}. Give the folder to the user that runs Graft. {failed.Message}",
+                $"Permission denied for {location}. The user that runs Graft must have read and write access to the "
+                    + $"directory. {failed.Message}",
                 name,
                 failed
             ),
             _ => New(
                 ArchiveError.Away,
-                $"{place} can't be read or written. Look at its disk. {failed.Message}",
+                $"Could not read or write {location}. Check the disk. {failed.Message}",
                 name,
                 failed
             ),

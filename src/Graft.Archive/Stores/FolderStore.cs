@@ -6,18 +6,19 @@ namespace Graft.Archive;
 /// <summary>An archive in a directory, which several nodes may share.</summary>
 /// <remarks>
 /// <para>
-/// An object is written under a temporary name, fsynced and renamed, and then its directory is fsynced. A lock keeps
-/// other writers from writing the same name meanwhile. Files that a crash leaves in <see cref="Writing"/> are
+/// An object is written under a temporary name, fsynced and renamed, and then the parent directory is fsynced. A lock
+/// keeps other writers from writing the same name meanwhile. Files that a crash leaves in <see cref="Writing"/> are
 /// overwritten later.
 /// </para>
 /// <para>
-/// The directory must already exist. Creating it would make an archive on an unmounted disk fill a different disk. It
-/// also must not suddenly become empty, which would mean that only the mount point is left.
+/// The store never creates the directory: if the archive's disk weren't mounted, the archive would fill a different
+/// disk. For the same reason, a directory that suddenly becomes empty is an error, because only the mount point may be
+/// left.
 /// </para>
 /// </remarks>
 internal sealed class FolderStore : IArchiveStore
 {
-    /// <summary>The subdirectory for objects being written. It is hidden, so listings skip it.</summary>
+    /// <summary>The hidden subdirectory for objects that are being written. Excluded from listings.</summary>
     internal const string Writing = ".writing";
 
     private const uint LockSlots = 256;
@@ -34,11 +35,11 @@ internal sealed class FolderStore : IArchiveStore
     internal FolderStore(string path, TimeProvider time)
         : this(path, () => OpenFolder(path), time) { }
 
-    /// <summary>Creates a store on a custom disk, which is opened anew for each call.</summary>
-    internal FolderStore(string place, Func<IDisk> open, TimeProvider time)
+    /// <summary>Creates a store on a custom disk, which is reopened for each call.</summary>
+    internal FolderStore(string location, Func<IDisk> open, TimeProvider time)
     {
-        (Location, _open, _time) = (place, open, time);
-        _calls = new(place, time);
+        (Location, _open, _time) = (location, open, time);
+        _calls = new(location, time);
     }
 
     public string Location { get; }
@@ -58,7 +59,7 @@ internal sealed class FolderStore : IArchiveStore
             {
                 throw new ArchiveException(
                     ArchiveError.Slow,
-                    $"Another process has been writing to {Location} for too long."
+                    $"Timed out waiting for another process to finish writing to {Location}."
                 )
                 {
                     Object = name,
@@ -117,7 +118,7 @@ internal sealed class FolderStore : IArchiveStore
             ? new FileDisk(path)
             : throw new ArchiveException(
                 ArchiveError.Away,
-                $"There is no folder {path}. Create it, or mount the disk that has it."
+                $"The archive directory {path} does not exist. Create the directory or mount its disk."
             );
 
     private IDisk Open()
@@ -129,8 +130,8 @@ internal sealed class FolderStore : IArchiveStore
         {
             throw new ArchiveException(
                 ArchiveError.Away,
-                $"{Location} had an archive, and is empty now. Mount the disk that has it. If the archive is to begin "
-                    + "anew there, restart all nodes, one after the other."
+                $"{Location} contained an archive but is now empty. Check that the disk is mounted. "
+                    + "To start a new archive in this directory, restart all nodes one at a time."
             );
         }
 
@@ -143,13 +144,13 @@ internal sealed class FolderStore : IArchiveStore
     {
         IDisk disk = Open();
         disk.CreateDirectory(Writing);
-        string place = $"{Writing}/{Crc32C.Of(System.Text.Encoding.ASCII.GetBytes(name)) % LockSlots:x2}";
+        string slot = $"{Writing}/{Crc32C.Of(System.Text.Encoding.ASCII.GetBytes(name)) % LockSlots:x2}";
         try
         {
-            using IDisposable held = disk.Lock($"{place}.lock", name);
-            return Put(disk, name, content, $"{place}.part");
+            using IDisposable held = disk.Lock($"{slot}.lock", name);
+            return Put(disk, name, content, $"{slot}.part");
         }
-        catch (DiskException taken) when (taken.Error == DiskError.Locked)
+        catch (DiskException exception) when (exception.Error == DiskError.Locked)
         {
             return null;
         }
@@ -157,13 +158,13 @@ internal sealed class FolderStore : IArchiveStore
 
     private static PutOutcome Put(IDisk disk, string name, ReadOnlySpan<byte> content, string part)
     {
-        bool isThere = disk.FileExists(name);
-        if (isThere && !IsSame(disk, name, content))
+        bool exists = disk.FileExists(name);
+        if (exists && !IsSame(disk, name, content))
         {
             return PutOutcome.Other;
         }
 
-        // Rewrite the object even if it is identical, because the first attempt may have failed in fsync.
+        // Rewrite even an identical object, because the first attempt may have failed in fsync.
         disk.WriteNewFile(part, content);
         string directory = DirectoryOf(name);
         disk.CreateDirectory(directory);
@@ -176,7 +177,7 @@ internal sealed class FolderStore : IArchiveStore
         }
 
         disk.FlushDirectory("");
-        return isThere ? PutOutcome.Same : PutOutcome.Stored;
+        return exists ? PutOutcome.Same : PutOutcome.Stored;
     }
 
     private static bool IsSame(IDisk disk, string name, ReadOnlySpan<byte> content)

@@ -6,19 +6,19 @@ namespace Graft.Archive;
 internal static class FolderWalk
 {
     /// <summary>Adds the files under a directory whose paths have a prefix and sort after a given path.</summary>
-    /// <returns>False if there may be more than <paramref name="most"/>.</returns>
+    /// <returns>False if there may be more than <paramref name="limit"/> files.</returns>
     internal static bool Add(
         IDisk disk,
         string directory,
         string prefix,
         string after,
-        int most,
+        int limit,
         List<StoredObject> found
     )
     {
         string above = directory.Length == 0 ? "" : $"{directory}/";
 
-        // The trailing slash sorts a directory where its contents belong: a-b comes before a/b.
+        // The trailing slash makes a directory sort like the paths below it: a-b comes before a/b.
         IEnumerable<string> names = disk.ListFiles(directory)
             .Concat(disk.ListDirectories(directory).Select(static name => $"{name}/"))
             .Select(name => above + name)
@@ -28,12 +28,12 @@ internal static class FolderWalk
         {
             if (path.EndsWith('/'))
             {
-                if (!Add(disk, path[..^1], prefix, after, most, found))
+                if (!Add(disk, path[..^1], prefix, after, limit, found))
                 {
                     return false;
                 }
             }
-            else if (found.Count == most)
+            else if (found.Count == limit)
             {
                 return false;
             }
@@ -46,8 +46,7 @@ internal static class FolderWalk
         return true;
     }
 
-    // Skip our temporary directory, other hidden entries and the file system's own. We often lack permission to read
-    // them.
+    // Skip our temporary directory, other hidden entries and lost+found. We often lack permission to read them.
     private static bool IsForeign(string path) => path[0] == '.' || path == "lost+found/";
 
     private static bool MayHave(string path, string prefix) =>
@@ -58,7 +57,7 @@ internal static class FolderWalk
         string.CompareOrdinal(path, after) > 0
         || (path.EndsWith('/') && after.StartsWith(path, StringComparison.Ordinal));
 
-    // Returns null if the file has been deleted since it was listed.
+    // Returns null if the file has been deleted since the listing.
     private static long? LengthOf(IDisk disk, string path)
     {
         try
@@ -66,7 +65,7 @@ internal static class FolderWalk
             using IDiskFile file = disk.Open(path, DiskAccess.Read);
             return file.Length;
         }
-        catch (DiskException gone) when (gone.Error == DiskError.NotFound)
+        catch (DiskException exception) when (exception.Error == DiskError.NotFound)
         {
             return null;
         }

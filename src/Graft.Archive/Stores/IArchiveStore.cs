@@ -14,13 +14,15 @@ internal interface IArchiveStore : IDisposable
     /// <summary>Stores an object durably, unless one with this name already exists.</summary>
     /// <remarks>After a failure the object may or may not exist. The call can safely be retried.</remarks>
     /// <param name="name">The object's name.</param>
-    /// <param name="content">Its entire content. Must not be modified afterwards, even if the call fails.</param>
+    /// <param name="content">
+    /// The object's entire content. Must not be modified afterwards, even if the call fails.
+    /// </param>
     /// <param name="cancellation">Cancels the operation.</param>
     Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation);
 
     /// <summary>Reads a range of an object.</summary>
     /// <returns>
-    /// The bytes. Fewer than requested if the object ends first, and none if the offset is past its end.
+    /// The bytes. Fewer than requested if the object ends first, and none if the offset is past the end.
     /// </returns>
     /// <exception cref="ArchiveException">
     /// The object doesn't exist (<see cref="ArchiveError.NotFound"/>), or the read failed.

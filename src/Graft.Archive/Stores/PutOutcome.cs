@@ -9,6 +9,6 @@ internal enum PutOutcome
     /// <summary>An identical object already existed, so an earlier attempt had succeeded after all.</summary>
     Same,
 
-    /// <summary>An object with this name and different content exists. It was left unchanged.</summary>
+    /// <summary>An object with this name and different content exists and was left unchanged.</summary>
     Other,
 }

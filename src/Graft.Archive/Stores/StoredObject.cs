@@ -1,6 +1,6 @@
 namespace Graft.Archive;
 
 /// <summary>An object in a store's listing.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Bytes">Its size.</param>
+/// <param name="Name">The object's name.</param>
+/// <param name="Bytes">The object's size.</param>
 internal readonly record struct StoredObject(string Name, long Bytes);

@@ -5,16 +5,16 @@ using Graft.Storage;
 
 namespace Graft.Cli;
 
-/// <summary>Maps errors from reading an archive or restoring from it to CLI failures.</summary>
+/// <summary>Maps archive read and restore errors to CLI failures.</summary>
 internal static class ArchiveFailure
 {
-    /// <summary>Runs an archive operation and converts its exceptions to failures.</summary>
+    /// <summary>Runs an archive operation and converts known exceptions to failures.</summary>
     /// <exception cref="FailureException">The operation failed.</exception>
-    internal static async Task<T> CatchAsync<T>(OpenArchive archive, Func<Task<T>> act)
+    internal static async Task<T> CatchAsync<T>(OpenArchive archive, Func<Task<T>> operation)
     {
         try
         {
-            return await act();
+            return await operation();
         }
         catch (Exception failed) when (Of(failed, archive) is { } failure)
         {
@@ -39,7 +39,7 @@ internal static class ArchiveFailure
             IsRetryable = failed.Error is ArchiveError.Away or ArchiveError.Slow,
             Hints =
                 failed.Error == ArchiveError.WrongKey
-                    ? ["add --archive-key FILE, with the file that the nodes have"]
+                    ? ["add --archive-key FILE, using the same key file as the nodes"]
                     : [],
         };
 
@@ -49,9 +49,9 @@ internal static class ArchiveFailure
         {
             Facts =
             [
-                $"the archive has entries up to {Words.Number(end.Value)}, and a restore ends at "
+                $"the archive contains entries up to {Words.Number(end.Value)}, but the latest restore point is entry "
                     + Words.Number(restored.Value),
-                "the nodes send a new snapshot within minutes if they can",
+                "the nodes normally upload a new base snapshot within minutes",
             ],
             Hints = [$"graft archive {ShellWord.Of(archive.Url)}", "graft doctor"],
         };
@@ -74,16 +74,16 @@ internal static class ArchiveFailure
         return false;
     }
 
-    private static Failure OfLibrary(OtherLibraryException other, OpenArchive archive) =>
-        new(FailureCode.Incompatible, "the nodes had another SQLite, so their writes can't be replayed here")
+    private static Failure OfLibrary(LibraryMismatchException other, OpenArchive archive) =>
+        new(FailureCode.Incompatible, "the log can't be replayed because the nodes used a different SQLite library")
         {
             Facts =
             [
                 other.Message,
                 ReleasedSqlite.FindRelease(other.Message) is { } release
-                    ? $"graft {release} has this SQLite"
-                    : "use the release of graft that the nodes ran",
-                "each node also keeps its SQLite below its data directory, in sqlite/engines",
+                    ? $"graft {release} includes this SQLite version"
+                    : "use the same graft release as the nodes",
+                "each node also keeps a copy of the library in sqlite/engines under its data directory",
             ],
             Hints =
             [
@@ -97,22 +97,25 @@ internal static class ArchiveFailure
     private static Failure? Of(Exception failed, OpenArchive archive) =>
         failed switch
         {
-            ArchiveException unread => Of(unread),
-            OtherLibraryException other => OfLibrary(other, archive),
-            OtherStateException => new Failure(FailureCode.Findings, "the restored database isn't what the nodes had")
+            ArchiveException archiveError => Of(archiveError),
+            LibraryMismatchException other => OfLibrary(other, archive),
+            StateMismatchException => new Failure(
+                FailureCode.Findings,
+                "the restored database differs from the nodes' database"
+            )
             {
                 Facts = [failed.Message.TrimEnd('.')],
-                Hints = ["graft backup FILE, for a copy that doesn't depend on the archive", "graft doctor"],
+                Hints = ["graft backup FILE, to create a backup that doesn't depend on the archive", "graft doctor"],
             },
-            MissingMomentException missing => MomentText.Describe(missing, archive),
+            RestorePointUnavailableException missing => RestorePointText.Describe(missing, archive),
             _ when IsFull(failed) => new Failure(FailureCode.Error, "the disk is full, so nothing was restored")
             {
                 Facts =
                 [
-                    "a restore needs room for about four databases, beside the file of --to. Without --to it's in the "
-                        + "directory for temporary files",
+                    "a restore needs free disk space of about four times the database size, in the directory of the "
+                        + "--to file or, without --to, in the temporary directory",
                 ],
-                Hints = ["TMPDIR=DIRECTORY graft ..., for another directory for temporary files"],
+                Hints = ["TMPDIR=DIRECTORY graft ..., to use a different temporary directory"],
             },
             OperationCanceledException => new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"),
 
@@ -121,9 +124,9 @@ internal static class ArchiveFailure
             {
                 Facts =
                 [
-                    $"it stops at entry {Words.Number(halted.Index.Value)}",
+                    $"replay stopped at entry {Words.Number(halted.Index.Value)}",
                     (halted.InnerException ?? halted).Message.TrimEnd('.'),
-                    "graft has to be the version that the nodes had",
+                    "the graft version must match the version that the nodes ran",
                 ],
             },
             QueryFailedException

@@ -4,18 +4,18 @@ using Graft.Consensus;
 
 namespace Graft.Cli;
 
-/// <summary>The options that select an archive and the cluster within it.</summary>
+/// <summary>The options that select an archive and one of the archived clusters.</summary>
 internal sealed class ArchiveInput
 {
     private readonly Option<string?> _key = new("--archive-key")
     {
-        Description = $"The file with the archive's key, if it's encrypted (or {SettingCatalog.ArchiveKey.Variable})",
+        Description = $"Key file for an encrypted archive (or {SettingCatalog.ArchiveKey.Variable})",
         HelpName = "path",
     };
 
     private readonly Option<string?> _id = new("--cluster-id")
     {
-        Description = "Whose data, if several clusters use the archive: graft archive lists them",
+        Description = "Cluster to read, if several share the archive (listed by graft archive)",
         HelpName = "id",
     };
 
@@ -38,17 +38,17 @@ internal sealed class ArchiveInput
     /// <exception cref="FailureException">The URL or the key is invalid.</exception>
     internal OpenArchive Open(Invocation run, string url)
     {
-        ArchiveUrl place = ArchiveUrl.Parse(url, out string? complaint) ?? throw Failure.Usage(complaint!.TrimEnd('.'));
+        ArchiveUrl location = ArchiveUrl.Parse(url, out string? error) ?? throw Failure.Usage(error!.TrimEnd('.'));
         string? key = run.Typed.GetValue(_key)
             ?? (run.Terminal.Variable(SettingCatalog.ArchiveKey.Variable) is { Length: > 0 } set ? set : null);
         try
         {
             ArchiveKeys keys = key is null ? ArchiveKeys.None : new ArchiveKeys(ArchiveKey.ReadFile(key));
-            return new OpenArchive(ArchiveStores.Open(place, run.Terminal.Time), keys, url);
+            return new OpenArchive(ArchiveStores.Open(location, run.Terminal.Time), keys, url);
         }
-        catch (ArchiveException unusable)
+        catch (ArchiveException exception)
         {
-            throw new FailureException(ArchiveFailure.Of(unusable));
+            throw new FailureException(ArchiveFailure.Of(exception));
         }
     }
 
@@ -67,21 +67,21 @@ internal sealed class ArchiveInput
         ClusterId? running = null
     )
     {
-        IReadOnlyList<ClusterId> there = await archive.ListAsync(cancellation);
+        IReadOnlyList<ClusterId> clusters = await archive.ListAsync(cancellation);
         string? typed = run.Typed.GetValue(_id) ?? running?.ToString();
-        ClusterId[] meant = [.. there.Where(id => typed is null || IsNamed(id, typed))];
-        return meant is [var only]
+        ClusterId[] matches = [.. clusters.Where(id => typed is null || IsNamed(id, typed))];
+        return matches is [var only]
             ? new GroupSource(archive.Store, archive.Keys, only, GraftNode.DefaultGroup)
             : throw new FailureException(
                 new Failure(
                     FailureCode.Usage,
-                    meant.Length == 0
-                        ? $"the archive has nothing of cluster {typed}"
-                        : "several clusters use this archive"
+                    matches.Length == 0
+                        ? $"the archive contains no data for cluster {typed}"
+                        : "the archive contains data from more than one cluster"
                 )
                 {
-                    Facts = [$"it has: {string.Join(", ", there)}"],
-                    Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {there[0]}"],
+                    Facts = [$"clusters in the archive: {string.Join(", ", clusters)}"],
+                    Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {clusters[0]}"],
                 }
             );
     }

@@ -7,7 +7,7 @@ namespace Graft.Cli;
 /// <param name="Index">The log index.</param>
 /// <param name="Time">When the leader accepted the write.</param>
 /// <param name="User">The user whose permissions applied, or null if the write was unrestricted.</param>
-/// <param name="Text">The SQL text with its bound values.</param>
+/// <param name="Text">The SQL text, followed by the bound values.</param>
 internal sealed record FoundWrite(ulong Index, DateTimeOffset Time, string? User, string Text)
 {
     private const int ValueBytesMax = 60;

@@ -2,7 +2,7 @@ namespace Graft.Cli;
 
 /// <summary>
 /// Maps SQLite versions to the graft releases that shipped them. An archive can only be replayed with the SQLite
-/// version that wrote it.
+/// version that the nodes used.
 /// </summary>
 internal static class ReleasedSqlite
 {
@@ -10,7 +10,9 @@ internal static class ReleasedSqlite
     private static readonly (string Sqlite, string Release)[] All = [("3.53.4", "0.2.0")];
 
     /// <summary>Finds the first release that shipped the SQLite version mentioned in a message.</summary>
-    /// <returns>Null if no release shipped it, which means that it came from another application.</returns>
+    /// <returns>
+    /// Null if no release shipped that version, which means that the library came from another application.
+    /// </returns>
     internal static string? FindRelease(string sentence) =>
         Array.Find(All, each => sentence.Contains($"SQLite {each.Sqlite},", StringComparison.Ordinal)).Release;
 }

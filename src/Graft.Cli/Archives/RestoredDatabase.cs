@@ -5,7 +5,7 @@ namespace Graft.Cli;
 
 /// <summary>A database restored from an archive to an ordinary SQLite file.</summary>
 /// <param name="Database">The restored file.</param>
-/// <param name="Source">The cluster and group that it came from.</param>
+/// <param name="Source">The cluster and group that the database was archived from.</param>
 /// <param name="Last">The last log entry included.</param>
 /// <param name="Time">The log time at that entry.</param>
 /// <param name="IsEnd">Whether the archive ended before the requested restore point.</param>
@@ -18,17 +18,15 @@ internal sealed record RestoredDatabase(
 )
 {
     /// <summary>Describes the last write included, for display.</summary>
-    internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {MomentText.Of(Time)}";
+    internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {RestorePointText.Of(Time)}";
 
-    /// <summary>
-    /// Restores the database. The file appears at the path only once it is complete, durable and verified.
-    /// </summary>
+    /// <summary>Restores the database. The file appears at the path only when complete, durable and verified.</summary>
     /// <exception cref="FailureException">The restore failed.</exception>
     internal static async Task<RestoredDatabase> WriteAsync(
         Invocation run,
         OpenArchive archive,
         ArchiveInput input,
-        RestorePoint moment,
+        RestorePoint restorePoint,
         string path,
         CancellationToken cancellation
     )
@@ -40,7 +38,7 @@ internal sealed record RestoredDatabase(
             GroupSource source = await input.FindAsync(run, archive, cancellation);
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
-            await replay.GoToAsync(moment, cancellation);
+            await replay.GoToAsync(restorePoint, cancellation);
             string partial = scratch.PathOf("restored.db");
             await CopyAsync(replay, partial, cancellation);
             LocalDatabase database = LocalDatabase.Check(partial, run.SqliteLibrary);

@@ -3,7 +3,7 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>A benchmark workload. Each client issues its calls sequentially.</summary>
+/// <summary>A benchmark workload, in which each client makes one call at a time.</summary>
 internal sealed record BenchLoad
 {
     internal const string Table = "graft_bench";
@@ -31,13 +31,14 @@ internal sealed record BenchLoad
 
     internal bool HasTable => Sql is null;
 
-    /// <summary>The SQL that creates the table and, for workloads that read, fills it.</summary>
+    /// <summary>The SQL that creates the table and, for workloads that read, inserts the rows.</summary>
     internal string Setup =>
         $"CREATE TABLE {Table}(id INTEGER PRIMARY KEY, body TEXT)"
         + (
             Kind == "write"
                 ? ""
-                : $"; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RowsToRead}) INSERT INTO {Table} SELECT i, hex(zeroblob({(RowBytes + 1) / 2})) FROM n"
+                : $"; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RowsToRead}) "
+                    + $"INSERT INTO {Table} SELECT i, hex(zeroblob({(RowBytes + 1) / 2})) FROM n"
         );
 
     internal async Task RunAsync(
@@ -92,7 +93,7 @@ internal sealed record BenchLoad
                 catch (OperationCanceledException)
                 {
                     // Ctrl+C: the outcome of this call is unknown.
-                    tally.Fail(new UnknownOutcomeException("It was given up.", default));
+                    tally.Fail(new UnknownOutcomeException("The call was canceled.", default));
                     return;
                 }
             }
@@ -125,7 +126,7 @@ internal sealed record BenchLoad
                 $"SELECT body FROM {Table} WHERE id = ?",
                 [new SqlParameter(null, SqlValue.FromInteger(1 + (call % RowsToRead)))]
             );
-        ReadOnlyMemory<byte> answer = isWrite
+        ReadOnlyMemory<byte> response = isWrite
             ? (
                 await client.WriteAsync(
                     SqlWire.Encode(new SqlRequest([statement]) { AllOrNothing = true }),
@@ -136,7 +137,7 @@ internal sealed record BenchLoad
             : (
                 await client.QueryAsync(SqlWire.Encode(new SqlQuery([statement])), default, default, cancellation)
             ).Answer;
-        if (MachineAnswer.OfDatabase(answer).FirstFailure is { } failure)
+        if (StateMachineResponse.OfDatabase(response).FirstFailure is { } failure)
         {
             throw new FailureException(
                 FailureMap.OfSql(failure, statement.Sql, isWrite ? Outcome.NotApplied : Outcome.None)

@@ -34,10 +34,10 @@ internal sealed class BenchTally
         }
     }
 
-    internal void Fail(Exception why)
+    internal void Fail(Exception exception)
     {
-        LastFailure = why;
-        if (why is UnknownOutcomeException)
+        LastFailure = exception;
+        if (exception is UnknownOutcomeException)
         {
             Interlocked.Increment(ref _unknown);
         }

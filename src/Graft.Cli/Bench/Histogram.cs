@@ -36,10 +36,10 @@ internal sealed class Histogram
     }
 
     /// <summary>Returns the latency at a quantile.</summary>
-    /// <param name="part">The quantile, such as 0.99 for the 99th percentile.</param>
-    internal TimeSpan At(double part)
+    /// <param name="quantile">The quantile, such as 0.99 for the 99th percentile.</param>
+    internal TimeSpan At(double quantile)
     {
-        long rank = Math.Max(1, (long)Math.Ceiling(part * Count));
+        long rank = Math.Max(1, (long)Math.Ceiling(quantile * Count));
         long below = 0;
         for (int step = 0; step < _counts.Length; step++)
         {

@@ -3,7 +3,7 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>What SQL takes for local time, which is a setting of the cluster.</summary>
+/// <summary>The cluster setting for the time zone that SQL date and time functions use as local time.</summary>
 internal static class ClusterTimeZone
 {
     /// <summary>Resolves a time zone specified by the user.</summary>
@@ -36,11 +36,14 @@ internal static class ClusterTimeZone
         string before = await GetAsync(run, connection, cancellation);
         if (before.Length == 0)
         {
-            // An older node would reject the command, and all other nodes would then reject it too.
+            // An older node would reject the command, which would make all other nodes reject the command too.
             throw new FailureException(
-                new Failure(FailureCode.Refused, "this cluster can't have a time zone yet")
+                new Failure(FailureCode.Refused, "this cluster doesn't support a time zone setting yet")
                 {
-                    Facts = ["it takes members that all run this release, and SQLite as their state machine"],
+                    Facts =
+                    [
+                        "the state machine must be SQLite, and all members must run a release that supports time zones",
+                    ],
                     Outcome = Outcome.NotApplied,
                     Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
                 }
@@ -67,7 +70,7 @@ internal static class ClusterTimeZone
                     json.WriteString("timeZone", zone.Name);
                     json.WriteString("offset", now);
                     json.WriteString("before", before);
-                }) : $"time zone: {zone.Name}, now UTC{now} (before: {before})\nvalues that are stored stay as they are\n");
+                }) : $"time zone: {zone.Name}, now UTC{now} (before: {before})\nstored values are not changed\n");
         return 0;
     }
 
@@ -78,10 +81,13 @@ internal static class ClusterTimeZone
         Invocation run,
         Connection connection,
         CancellationToken cancellation
-    ) => (await AskLeaderAsync(run, connection, cancellation))?.TimeZone ?? "";
+    ) => (await QueryLeaderVitalsAsync(run, connection, cancellation))?.TimeZone ?? "";
 
-    /// <summary>The leader's vitals, which contain the cluster's settings; null if its address is unknown.</summary>
-    internal static async Task<NodeVitals?> AskLeaderAsync(
+    /// <summary>
+    /// Returns the leader's health report, which contains the cluster's settings, or null if the leader's address is
+    /// unknown.
+    /// </summary>
+    internal static async Task<NodeVitals?> QueryLeaderVitalsAsync(
         Invocation run,
         Connection connection,
         CancellationToken cancellation

@@ -29,7 +29,7 @@ internal sealed class Connection : IAsyncDisposable
             BackOffMax = BackOffMax,
             Credential = run.Credential,
         };
-        Client = new GraftClient(options, ClientSeams.OfMachine(new SocketNetworkOptions { Tls = run.TlsOfCalls }));
+        Client = new GraftClient(options, ClientSeams.OfMachine(new SocketNetworkOptions { Tls = run.TlsForCalls }));
     }
 
     internal GraftClient Client { get; }
@@ -39,7 +39,7 @@ internal sealed class Connection : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
-    /// <summary>Makes a call, shows a waiting notice if it is slow, and converts its exceptions to failures.</summary>
+    /// <summary>Makes a call and converts exceptions to failures. Shows a waiting notice if the call is slow.</summary>
     internal async Task<T> CallAsync<T>(
         CallKind kind,
         Func<GraftClient, CancellationToken, Task<T>> call,
@@ -49,7 +49,7 @@ internal sealed class Connection : IAsyncDisposable
         long start = Stopwatch.GetTimestamp();
         try
         {
-            await using WaitNotice patience = WaitNotice.Begin(_run, $"waiting for {_run.Seeds}");
+            await using WaitNotice notice = WaitNotice.Begin(_run, $"waiting for {_run.Seeds}");
             return await call(Client, cancellation);
         }
         catch (Exception thrown)
@@ -60,7 +60,7 @@ internal sealed class Connection : IAsyncDisposable
                 : null;
             if (FailureMap.Of(thrown, kind, _run.Seeds, _run.Timeout, seen) is { } failure)
             {
-                throw new FailureException(_run.TlsOfCalls is null ? FailureMap.WithTlsHint(failure) : failure)
+                throw new FailureException(_run.TlsForCalls is null ? FailureMap.WithTlsHint(failure) : failure)
                 {
                     Seen = seen,
                 };

@@ -24,13 +24,13 @@ internal static class DropTableCascade
         };
 
         // A state machine other than SQLite must never receive the command.
-        NodeVitals? leader = await ClusterTimeZone.AskLeaderAsync(run, connection, cancellation);
+        NodeVitals? leader = await ClusterTimeZone.QueryLeaderVitalsAsync(run, connection, cancellation);
         if (leader?.DropTableCascade is not { } before)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"this cluster has no setting {Key}")
+                new Failure(FailureCode.Refused, $"this cluster doesn't support the setting {Key}")
                 {
-                    Facts = ["it requires SQLite as the state machine, and Graft 0.3.0 or later on all members"],
+                    Facts = ["the state machine must be SQLite, and all members must run Graft 0.3.0 or later"],
                     Outcome = Outcome.NotApplied,
                     Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
                 }

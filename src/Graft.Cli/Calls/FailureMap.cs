@@ -35,7 +35,7 @@ internal static class FailureMap
             case FailureException known:
                 return known.Failure;
             case MembershipRefusedException { Reason: RejectReason.MembersRefused } refused:
-                return new Failure(FailureCode.Refused, "the change of members was refused")
+                return new Failure(FailureCode.Refused, "the membership change was refused")
                 {
                     Facts = [Sentence(refused.Message)],
                     Outcome = unchanged,
@@ -46,7 +46,7 @@ internal static class FailureMap
             case ReadFailedException failed when IsLeaderless(failed.Reason):
                 return Leaderless(failed.Message, unchanged, seeds, seen, kind);
             case RejectedException { Reason: RejectReason.Unauthorized } refused:
-                return new Failure(FailureCode.Auth, "the cluster doesn't allow this")
+                return new Failure(FailureCode.Auth, "access denied")
                 {
                     Facts = [Sentence(refused.Message)],
                     Outcome = unchanged,
@@ -55,7 +55,7 @@ internal static class FailureMap
             case RejectedException rejected when IsLeaderless(rejected.Reason):
                 return Leaderless(rejected.Message, unchanged, seeds, seen, kind);
             case OverloadedException busy:
-                return new Failure(FailureCode.Refused, "the cluster has too much to do")
+                return new Failure(FailureCode.Refused, "the cluster is overloaded")
                 {
                     Facts = [Sentence(busy.Message)],
                     Outcome = unchanged,
@@ -65,7 +65,7 @@ internal static class FailureMap
                 return new Failure(
                     IsVersionMismatch(rejected) ? FailureCode.Incompatible : FailureCode.Refused,
                     IsVersionMismatch(rejected)
-                        ? "the node doesn't understand this version of graft"
+                        ? "the node is incompatible with this version of graft"
                         : Describe(kind == CallKind.Transfer ? RejectReason.TransferFailed : rejected.Reason)
                 )
                 {
@@ -79,7 +79,7 @@ internal static class FailureMap
                     Hints = [status],
                 };
             case ReadFailedException { Reason: RejectReason.Superseded } lost:
-                return new Failure(FailureCode.Refused, "the write that this read waits for is lost")
+                return new Failure(FailureCode.Refused, "the write that this read depends on was lost")
                 {
                     Facts = [Sentence(lost.Message)],
                 };
@@ -91,12 +91,12 @@ internal static class FailureMap
                     Hints = [status],
                 };
             case QueryFailedException failed:
-                return new Failure(FailureCode.Error, "the state machine didn't answer the query")
+                return new Failure(FailureCode.Error, "the state machine failed to run the query")
                 {
                     Facts = [Sentence(failed.Message)],
                 };
             case SqlFormatException unreadable:
-                return new Failure(FailureCode.Incompatible, "this version of graft doesn't understand the answer")
+                return new Failure(FailureCode.Incompatible, "this version of graft can't parse the response")
                 {
                     Facts = [Sentence(unreadable.Message)],
                 };
@@ -143,13 +143,14 @@ internal static class FailureMap
 
     private static Failure OfUnknown(UnknownOutcomeException unknown, CallKind kind, TimeSpan timeout, string status) =>
         unknown.IsAnswerLost
-            ? new Failure(FailureCode.Error, "the write took effect, and its answer is lost")
+            ? new Failure(FailureCode.Error, "the write was applied, but its result was lost")
             {
                 Facts = [Sentence(unknown.Message)],
             }
             : new Failure(
                 FailureCode.UnknownOutcome,
-                $"{(kind == CallKind.Write ? "the write" : "the request")} was sent but not confirmed within {Durations.Format(timeout)}"
+                $"{(kind == CallKind.Write ? "the write" : "the request")} was sent but not acknowledged within "
+                    + $"{Durations.Format(timeout)}"
             )
             {
                 Facts = [Sentence(unknown.Message)],
@@ -167,7 +168,7 @@ internal static class FailureMap
     {
         if (seen is null)
         {
-            return new Failure(FailureCode.Unreachable, "no member can be reached")
+            return new Failure(FailureCode.Unreachable, "no cluster member is reachable")
             {
                 Facts = [$"tried {seeds} ({seeds.Origin})", Detail(message)],
                 Outcome = outcome,
@@ -185,12 +186,13 @@ internal static class FailureMap
         bool isQuorumUp = health.Up >= health.Needed;
         ImmutableArray<string> facts =
         [
-            $"{health.Up} of {Words.Count(health.Voters, "voter")} can be reached, and {health.Needed} are needed",
-            .. down.Length > 0 ? [$"no answer from {string.Join(", ", down)}"] : Array.Empty<string>(),
+            $"{health.Up} of {Words.Count(health.Voters, "voter")} reachable; a quorum requires {health.Needed}",
+            .. down.Length > 0 ? [$"no response from {string.Join(", ", down)}"] : Array.Empty<string>(),
             // Without a quorum, the nodes' detailed messages only repeat the line above.
             isQuorumUp
                 ? NodeNames.In(Detail(message), seen)
-                : $"see whether {(down.Length == 1 ? "it runs" : "they run")}, also at another address: graft help no-quorum",
+                : $"check whether {(down.Length == 1 ? "that node is" : "those nodes are")} running, possibly "
+                    + "at another address: graft help no-quorum",
         ];
         ImmutableArray<string> hints =
         [
@@ -231,18 +233,19 @@ internal static class FailureMap
         {
             RejectReason.TooLarge => "the request is too large for the cluster",
             RejectReason.DiskFull => "the leader's disk is full",
-            RejectReason.OtherCluster => "another cluster answers there",
-            RejectReason.Removed => "the node that answers was removed from its cluster",
-            RejectReason.ApplyHalted => "the database of that node has stopped",
+            RejectReason.OtherCluster => "the node at that address belongs to a different cluster",
+            RejectReason.Removed => "the node at that address was removed from its cluster",
+            RejectReason.ApplyHalted => "the node has stopped applying writes",
             RejectReason.TransferFailed => "leadership was not transferred",
-            RejectReason.SkipRefused => "the entry can't be left out",
+            RejectReason.SkipRefused => "the log entry can't be skipped",
             RejectReason.Superseded => "the leader was replaced before the write was replicated",
-            _ => "the cluster refused it",
+            _ => "the cluster rejected the request",
         };
 
-    // Drop the library's first sentence, the outcome, which is already reported. The rest is the last node's response.
+    // The first sentence of a client library message states the outcome, which is reported separately. Keep only the
+    // rest, which is the last node's response.
     private static string Detail(string message) => Sentence(message.Split(". ", 2)[^1]);
 
-    // Library messages end with a period, but fact lines don't.
+    // Client library messages end with a period, but the lines in Failure.Facts don't.
     private static string Sentence(string message) => message.TrimEnd().TrimEnd('.');
 }

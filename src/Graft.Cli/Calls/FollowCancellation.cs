@@ -21,17 +21,17 @@ internal sealed class FollowCancellation : IDisposable
     internal CancellationToken Token => _either.Token;
 
     /// <summary>Whether any node has responded.</summary>
-    internal bool HasAnswer { get; set; }
+    internal bool HasResponse { get; set; }
 
     /// <summary>Returns the exit code after <see cref="Token"/> is canceled.</summary>
     /// <exception cref="FailureException">The timeout expired before any node responded.</exception>
     internal int Code() =>
         _interrupted.IsCancellationRequested ? (int)FailureCode.Interrupted
-        : HasAnswer ? 0
+        : HasResponse ? 0
         : throw new FailureException(
             new Failure(
                 FailureCode.Unreachable,
-                $"{_run.Seeds} didn't answer within {Durations.Format(_run.EndsAfter)}"
+                $"{_run.Seeds} did not respond within {Durations.Format(_run.EndsAfter)}"
             )
             {
                 IsRetryable = true,

@@ -27,7 +27,7 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
         CancellationToken cancellation
     )
     {
-        // The cluster's secret is never sent, not even over TLS: the request carries a proof of it.
+        // The cluster secret is never sent, not even over TLS. The request carries a challenge-response proof instead.
         bool isSecret = run.Credential is { Kind: LoginKind.Secret, ExpectsProof: true };
         if (
             !isSecret && (run.Authorization is null || run.Tls is not null || nodes.All(static node => node.IsLoopback))
@@ -41,59 +41,77 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
             isSecret ? "secret"
             : credential.Kind == LoginKind.Token ? "token"
             : "user";
-        string question = $"api/v1/login/challenge?{kind}={Uri.EscapeDataString(credential.Name)}";
-        using HttpResponseMessage answer = await http.GetAsync(new Uri(question, UriKind.Relative), cancellation);
-        if (answer.IsSuccessStatusCode)
+        string challengePath = $"api/v1/login/challenge?{kind}={Uri.EscapeDataString(credential.Name)}";
+        using HttpResponseMessage response = await http.GetAsync(
+            new Uri(challengePath, UriKind.Relative),
+            cancellation
+        );
+        if (response.IsSuccessStatusCode)
         {
-            using JsonDocument document = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancellation));
-            JsonElement asked = document.RootElement;
+            using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
+            JsonElement challenge = document.RootElement;
             string target = new Uri(http.BaseAddress!, path).PathAndQuery;
-            return !asked.GetProperty("required").GetBoolean()
+            return !challenge.GetProperty("required").GetBoolean()
                 ? null
                 : new AuthenticationHeaderValue(
                     RequestProof.Scheme,
                     RequestProof.Create(
                         credential,
-                        asked.GetProperty("nonce").GetBytesFromBase64(),
-                        asked.GetProperty("salt").GetBytesFromBase64(),
-                        asked.GetProperty("iterations").GetInt32(),
+                        challenge.GetProperty("nonce").GetBytesFromBase64(),
+                        challenge.GetProperty("salt").GetBytesFromBase64(),
+                        challenge.GetProperty("iterations").GetInt32(),
                         method.Method,
                         target
                     )
                 );
         }
 
-        if (answer.StatusCode == HttpStatusCode.ServiceUnavailable)
+        if (response.StatusCode == HttpStatusCode.ServiceUnavailable)
         {
             // A request sent without a proof could arrive just after the node has started and get a 401, which is not
             // retried.
-            string why = await answer.Content.ReadAsStringAsync(cancellation);
-            throw new FailureException(NodeHttp.Of(answer.StatusCode, why, method));
+            string body = await response.Content.ReadAsStringAsync(cancellation);
+            throw new FailureException(NodeHttp.Of(response.StatusCode, body, method));
         }
 
-        if (isSecret && answer.StatusCode == HttpStatusCode.Unauthorized)
+        if (isSecret && response.StatusCode == HttpStatusCode.Unauthorized)
         {
             throw new FailureException(
-                new Failure(FailureCode.Auth, "this takes a user or a token: the cluster's secret isn't sent over HTTP")
+                new Failure(
+                    FailureCode.Auth,
+                    "this command requires a user or a token; the cluster secret is never sent over HTTP"
+                )
                 {
-                    Facts = ["the node runs version 0.1.0, which takes no proof of a login over HTTP"],
+                    Facts =
+                    [
+                        "the node runs version 0.1.0, which doesn't support challenge-response "
+                            + "authentication over HTTP",
+                    ],
                     Hints = ["graft user add NAME admin", "graft token create NAME"],
                 }
             );
         }
 
-        // A 0.1.0 node returns 401 if it requires authentication. Otherwise it reports an unknown path.
-        return answer.StatusCode != HttpStatusCode.Unauthorized ? null
+        // A 0.1.0 node has no challenge endpoint. The response is 401 if authentication is required, and 404 otherwise.
+        return response.StatusCode != HttpStatusCode.Unauthorized ? null
             : run.SendsPlainLogin ? run.Authorization
             : throw new FailureException(
                 new Failure(
                     FailureCode.Auth,
-                    $"the {(kind == "token" ? "token" : "password")} would cross the network unencrypted"
+                    $"refusing to send the {(kind == "token" ? "token" : "password")} over an unencrypted connection"
                 )
                 {
-                    Facts = ["the node runs version 0.1.0, which takes no proof of a login over HTTP"],
+                    Facts =
+                    [
+                        "the node runs version 0.1.0, which doesn't support challenge-response "
+                            + "authentication over HTTP",
+                    ],
                     Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
-                    Hints = ["update the node, or use TLS: --tls or --ca", "--plain-login sends it all the same"],
+                    Hints =
+                    [
+                        "upgrade the node, or use TLS (--tls or --ca)",
+                        "add --plain-login to send the credentials unencrypted",
+                    ],
                 }
             );
     }

@@ -14,13 +14,13 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
     /// <returns>Null if none of the seed addresses responds.</returns>
     internal static async Task<LeaderlessQuery?> QueryAsync(Invocation run, CancellationToken cancellation)
     {
-        List<Task<(ClusterId Cluster, GroupInfo Info)?>> asked =
+        List<Task<(ClusterId Cluster, GroupInfo Info)?>> pending =
         [
             .. run.Seeds.Addresses.Select(seed => DescribeAsync(run, seed, cancellation)),
         ];
-        while (asked.Count > 0)
+        while (pending.Count > 0)
         {
-            Task<(ClusterId Cluster, GroupInfo Info)?> first = await Task.WhenAny(asked);
+            Task<(ClusterId Cluster, GroupInfo Info)?> first = await Task.WhenAny(pending);
             if (await first is var (cluster, info))
             {
                 LeaderlessView.Row[] rows = await Task.WhenAll(
@@ -32,7 +32,7 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
                 );
             }
 
-            asked.Remove(first);
+            pending.Remove(first);
         }
 
         return null;
@@ -77,7 +77,7 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
                 ? (connection.Server.Cluster, info)
                 : null;
         }
-        catch (Exception unanswered) when (unanswered is IOException or CallException or OperationCanceledException)
+        catch (Exception exception) when (exception is IOException or CallException or OperationCanceledException)
         {
             return null;
         }

@@ -28,7 +28,7 @@ internal static class LongRequests
     {
         WriteResult written = await client.SendAsync(SqlWire.Encode(request), timeout, cancellation);
         if (
-            MachineAnswer.OfProgram(written.Answer) is not null
+            StateMachineResponse.OfProgram(written.Answer) is not null
             || !ExceededStepBudget(SqlWire.DecodeAnswer(written.Answer))
         )
         {
@@ -44,7 +44,7 @@ internal static class LongRequests
     /// </summary>
     internal static bool ExceededStepBudget(SqlAnswer answer) => answer.Refusal is { Code: Interrupted };
 
-    /// <summary>Sends a write, in chunks if it exceeds the node's size limit.</summary>
+    /// <summary>Sends a write, splitting the request into chunks if the node rejects it as too large.</summary>
     /// <param name="client">The client.</param>
     /// <param name="command">The encoded request.</param>
     /// <param name="timeout">The timeout, or zero for the client's default.</param>

@@ -9,9 +9,9 @@ namespace Graft.Cli;
 /// <param name="Cluster">The cluster ID.</param>
 /// <param name="View">The leader's view of the members.</param>
 /// <remarks>
-/// This is a fast path. A full client first discovers the leader and records fallback nodes, which for a single request
-/// is half of the command's work, all of it in cold code. On any error, the caller falls back to the full client, which
-/// diagnoses and reports it.
+/// This is a fast path. A full client first discovers the leader and records fallback nodes. For a single request, that
+/// setup is half of the command's work, and runs code that is not yet warmed up. On any error, the caller falls back to
+/// the full client, which diagnoses and reports the problem.
 /// </remarks>
 internal sealed record MembersQuery(ClusterId Cluster, MembersView View)
 {
@@ -38,7 +38,7 @@ internal sealed record MembersQuery(ClusterId Cluster, MembersView View)
                 ? new MembersQuery(connection.Server.Cluster, view)
                 : null;
         }
-        catch (Exception unanswered) when (unanswered is IOException or CallException or OperationCanceledException)
+        catch (Exception exception) when (exception is IOException or CallException or OperationCanceledException)
         {
             return null;
         }

@@ -19,7 +19,7 @@ internal sealed class NodeHttp : IDisposable
     internal NodeHttp(Invocation run, IReadOnlyList<NodeAddress> nodes)
     {
         _run = run;
-        var network = new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls });
+        var network = new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls });
         Node = nodes[0];
         _http = new HttpClient(
             new SocketsHttpHandler
@@ -61,14 +61,14 @@ internal sealed class NodeHttp : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Sends a request and returns a successful response as soon as its headers arrive.</summary>
+    /// <summary>Sends a request, and returns a successful response as soon as the headers arrive.</summary>
     /// <param name="method">The HTTP method.</param>
     /// <param name="path">The request path.</param>
     /// <param name="content">The request body.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="takesRefusal">
-    /// Whether to also return a JSON response that explains why the cluster rejected the content. First-release nodes
-    /// send it with status 200.
+    /// Whether to return, rather than throw for, a 400 response whose JSON body explains why the cluster rejected the
+    /// content. Nodes of the first release send that body with status 200.
     /// </param>
     /// <param name="needsLogin">False for resources that require no authentication.</param>
     /// <exception cref="FailureException">The response is an error, or no node responds.</exception>
@@ -86,27 +86,27 @@ internal sealed class NodeHttp : IDisposable
         {
             using var request = new HttpRequestMessage(method, path) { Content = content };
             request.Headers.Authorization = needsLogin ? await _login.ForAsync(method, path, cancellation) : null;
-            HttpResponseMessage answer = await _http.SendAsync(
+            HttpResponseMessage response = await _http.SendAsync(
                 request,
                 HttpCompletionOption.ResponseHeadersRead,
                 cancellation
             );
-            if (answer.IsSuccessStatusCode || (takesRefusal && IsRefusal(answer)))
+            if (response.IsSuccessStatusCode || (takesRefusal && IsRefusal(response)))
             {
-                return answer;
+                return response;
             }
 
-            using (answer)
+            using (response)
             {
                 throw new FailureException(
-                    Of(answer.StatusCode, await answer.Content.ReadAsStringAsync(cancellation), method)
+                    Of(response.StatusCode, await response.Content.ReadAsStringAsync(cancellation), method)
                 );
             }
         }
         catch (HttpRequestException failed) when (failed.HttpRequestError == HttpRequestError.ConnectionError)
         {
             throw new FailureException(
-                new Failure(FailureCode.Unreachable, $"{Node} can't be reached")
+                new Failure(FailureCode.Unreachable, $"can't connect to {Node}")
                 {
                     Facts = [(failed.InnerException ?? failed).Message.TrimEnd('.')],
                     Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
@@ -121,7 +121,7 @@ internal sealed class NodeHttp : IDisposable
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new FailureException(
-                new Failure(FailureCode.Unreachable, $"{Node} didn't answer within {Durations.Format(_run.Timeout)}")
+                new Failure(FailureCode.Unreachable, $"{Node} did not respond within {Durations.Format(_run.Timeout)}")
                 {
                     Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
                     IsRetryable = true,
@@ -138,7 +138,7 @@ internal sealed class NodeHttp : IDisposable
     internal Failure Broken(Exception broken, Outcome outcome) =>
         new(
             outcome == Outcome.Unknown ? FailureCode.UnknownOutcome : FailureCode.Error,
-            $"the connection to {Node} broke off"
+            $"the connection to {Node} was lost"
         )
         {
             Facts = [(broken.InnerException ?? broken).Message.TrimEnd('.')],
@@ -147,9 +147,9 @@ internal sealed class NodeHttp : IDisposable
             Hints = [$"graft status -c {Node}"],
         };
 
-    private static bool IsRefusal(HttpResponseMessage answer) =>
-        answer.StatusCode == HttpStatusCode.BadRequest
-        && answer.Content.Headers.ContentType?.MediaType == "application/json";
+    private static bool IsRefusal(HttpResponseMessage response) =>
+        response.StatusCode == HttpStatusCode.BadRequest
+        && response.Content.Headers.ContentType?.MediaType == "application/json";
 
     /// <summary>Creates the failure for an HTTP error response.</summary>
     internal static Failure Of(HttpStatusCode status, string body, HttpMethod method)
@@ -163,7 +163,7 @@ internal sealed class NodeHttp : IDisposable
             HttpStatusCode.NotFound => FailureCode.Incompatible,
             _ => FailureCode.Error,
         };
-        return new Failure(code, $"the node refused it: {Sentence(body, status)}")
+        return new Failure(code, $"the node returned an error: {Sentence(body, status)}")
         {
             Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
             IsRetryable = code == FailureCode.NoQuorum,

@@ -149,8 +149,8 @@ internal static class SqlScript
     }
 
     /// <summary>
-    /// Returns true if the statement turns foreign keys on, false if it turns them off, and null for any other
-    /// statement.
+    /// Returns true for a statement that turns foreign keys on, false for one that turns them off, and null for any
+    /// other statement.
     /// </summary>
     internal static bool? SwitchesForeignKeys(string text)
     {

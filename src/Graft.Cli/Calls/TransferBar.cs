@@ -6,7 +6,7 @@ namespace Graft.Cli;
 /// Shows the progress of a long transfer: a line redrawn in place on a terminal, otherwise a new line every five
 /// seconds. Short transfers show nothing.
 /// </summary>
-internal sealed class TransferBar(Invocation run, string what, long? total, Func<long, string> show) : IDisposable
+internal sealed class TransferBar(Invocation run, string label, long? total, Func<long, string> show) : IDisposable
 {
     private const int Width = 26;
     private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(500);
@@ -18,7 +18,8 @@ internal sealed class TransferBar(Invocation run, string what, long? total, Func
     private bool _isDrawn;
 
     /// <summary>Creates a progress bar that counts bytes.</summary>
-    internal static TransferBar OfBytes(Invocation run, string what, long? total) => new(run, what, total, Words.Bytes);
+    internal static TransferBar OfBytes(Invocation run, string label, long? total) =>
+        new(run, label, total, Words.Bytes);
 
     /// <param name="done">The total amount transferred so far.</param>
     internal void Report(long done)
@@ -31,7 +32,7 @@ internal sealed class TransferBar(Invocation run, string what, long? total, Func
         }
 
         _last = elapsed;
-        string text = Text(what, done, total, elapsed, show);
+        string text = Text(label, done, total, elapsed, show);
         run.Terminal.Error.Write(isScreen ? $"\r\e[K{text}" : $"{text}\n");
         _isDrawn = isScreen;
     }
@@ -46,19 +47,20 @@ internal sealed class TransferBar(Invocation run, string what, long? total, Func
         }
     }
 
-    internal static string Text(string what, long done, long? total, TimeSpan elapsed, Func<long, string> show)
+    internal static string Text(string label, long done, long? total, TimeSpan elapsed, Func<long, string> show)
     {
         string speed = $"{show((long)(done / Math.Max(0.001, elapsed.TotalSeconds)))}/s";
         if (total is not > 0)
         {
-            return $"{what}  {show(done)}  {speed}";
+            return $"{label}  {show(done)}  {speed}";
         }
 
         double part = Math.Min(1, (double)done / total.Value);
         int filled = (int)(part * Width);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{what}  [{new string('#', filled)}{new string('-', Width - filled)}] {part * 100, 3:0}%  {show(done)} of {show(total.Value)}  {speed}"
+            $"{label}  [{new string('#', filled)}{new string('-', Width - filled)}] {part * 100, 3:0}%  "
+                + $"{show(done)} of {show(total.Value)}  {speed}"
         );
     }
 }

@@ -8,21 +8,22 @@ internal static class UploadProgress
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// Polls the node until it responds to the upload. Missing progress is not an error, because older nodes don't
-    /// report it.
+    /// Polls the node for progress until the upload request completes. Missing progress is not an error, because older
+    /// nodes don't report any.
     /// </summary>
     /// <param name="run">The current invocation.</param>
-    /// <param name="ask">
-    /// Returns the number of bytes in the node's log (<see cref="QueryAsync"/>), or null if the node doesn't report it.
+    /// <param name="queryProgress">
+    /// Returns the number of uploaded bytes in the node's log (<see cref="QueryAsync"/>), or null if the node doesn't
+    /// report progress.
     /// </param>
     /// <param name="bytes">The size of the upload.</param>
-    /// <param name="answer">Completes when the node responds to the upload.</param>
+    /// <param name="response">Completes when the node responds to the upload.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     internal static async Task FollowAsync(
         Invocation run,
-        Func<Task<long?>> ask,
+        Func<Task<long?>> queryProgress,
         long bytes,
-        Task answer,
+        Task response,
         CancellationToken cancellation
     )
     {
@@ -36,8 +37,12 @@ internal static class UploadProgress
         {
             while (replicated < bytes)
             {
-                await Task.WhenAny(answer, Task.Delay(Interval, run.Terminal.Time, cancellation));
-                if (answer.IsCompleted || cancellation.IsCancellationRequested || await ask() is not { } now)
+                await Task.WhenAny(response, Task.Delay(Interval, run.Terminal.Time, cancellation));
+                if (
+                    response.IsCompleted
+                    || cancellation.IsCancellationRequested
+                    || await queryProgress() is not { } now
+                )
                 {
                     return;
                 }
@@ -47,23 +52,28 @@ internal static class UploadProgress
             }
         }
 
-        await using (WaitNotice.Begin(run, "all nodes check it and put it in place"))
+        await using (WaitNotice.Begin(run, "waiting for all nodes to verify and apply the upload"))
         {
-            await Task.WhenAny(answer);
+            await Task.WhenAny(response);
         }
     }
 
-    /// <summary>Queries a node for the number of uploaded bytes that are in its log.</summary>
+    /// <summary>Queries how many bytes of the upload have reached the node's log.</summary>
     internal static async Task<long?> QueryAsync(NodeHttp http, CancellationToken cancellation)
     {
         try
         {
-            using HttpResponseMessage said = await http.SendAsync(HttpMethod.Get, "api/v1/load", null, cancellation);
-            using JsonDocument document = JsonDocument.Parse(await said.Content.ReadAsStringAsync(cancellation));
+            using HttpResponseMessage response = await http.SendAsync(
+                HttpMethod.Get,
+                "api/v1/load",
+                null,
+                cancellation
+            );
+            using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
             return document.RootElement.GetProperty("replicated").GetInt64();
         }
-        catch (Exception unsaid)
-            when (unsaid
+        catch (Exception exception)
+            when (exception
                     is FailureException
                         or HttpRequestException
                         or IOException

@@ -1,6 +1,6 @@
 namespace Graft.Cli;
 
-/// <summary>Shows on a terminal what a command is waiting for, after one second.</summary>
+/// <summary>Prints a waiting message to the terminal if an operation takes longer than one second.</summary>
 internal sealed class WaitNotice : IAsyncDisposable
 {
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);
@@ -11,12 +11,12 @@ internal sealed class WaitNotice : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? default;
 
-    internal static WaitNotice Begin(Invocation run, string what) =>
+    internal static WaitNotice Begin(Invocation run, string message) =>
         new(
             run.IsQuiet || !run.Terminal.IsErrorTerminal
                 ? null
                 : run.Terminal.Time.CreateTimer(
-                    _ => run.Terminal.Error.WriteLine($"{what} ..."),
+                    _ => run.Terminal.Error.WriteLine($"{message} ..."),
                     null,
                     Silence,
                     System.Threading.Timeout.InfiniteTimeSpan

@@ -19,8 +19,10 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
     /// <summary>The leader at the last successful poll, or null before the first.</summary>
     internal NodeId? Leader => _leadership?.Leader;
 
-    /// <summary>Registers a restarting node, so that its return is reported even if no poll saw it down.</summary>
-    /// <param name="node">The node ID, as the node prints it.</param>
+    /// <summary>
+    /// Registers a restarting node, so that the restart is reported even if no poll saw the node down.
+    /// </summary>
+    /// <param name="node">The node ID, in the form that the node prints.</param>
     internal void Await(string node) => _awaited.Add(node);
 
     /// <param name="now">The time of the poll.</param>
@@ -32,7 +34,7 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
             if (_leadership is { } last && !_isLost)
             {
                 _isLost = true;
-                yield return $"{nameOf(last.Leader)} doesn't answer as leader any more; the others elect one";
+                yield return $"{nameOf(last.Leader)} is no longer responding as leader; waiting for an election";
             }
 
             yield break;
@@ -42,8 +44,9 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
         {
             string gap = _leadership is null
                 ? ""
-                : $"; nobody led for about {Durations.Format(TimeSpan.FromMilliseconds(Math.Round((now - _seen).TotalMilliseconds)))}";
-            yield return $"{nameOf(view.Leader)} leads (term {view.Term.Value}{gap})";
+                : "; no leader for about "
+                    + $"{Durations.Format(TimeSpan.FromMilliseconds(Math.Round((now - _seen).TotalMilliseconds)))}";
+            yield return $"{nameOf(view.Leader)} is the leader (term {view.Term.Value}{gap})";
         }
 
         (_leadership, _seen, _isLost) = ((view.Leader, view.Term), now, false);
@@ -52,14 +55,14 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
             bool isUp = ClusterHealth.IsUp(view, member);
             if (!isUp && member.SilentFor > TimeSpan.Zero && _down.Add(member.Node))
             {
-                yield return $"{nameOf(member.Node)} doesn't answer{Left(view)}";
+                yield return $"{nameOf(member.Node)} is not responding{HealthSuffix(view)}";
             }
             else if (isUp && member.Lag == 0 && (_down.Remove(member.Node) | _awaited.Remove(member.Node.ToString())))
             {
-                yield return $"{nameOf(member.Node)} is back and has caught up{Left(view)}";
+                yield return $"{nameOf(member.Node)} is back and has caught up{HealthSuffix(view)}";
             }
         }
     }
 
-    private static string Left(MembersView view) => $" ({ClusterHealth.Of(view)})";
+    private static string HealthSuffix(MembersView view) => $" ({ClusterHealth.Of(view)})";
 }

@@ -81,8 +81,9 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     }
 
     public override string ToString() =>
-        $"{Word}  {Up}/{Words.Count(Voters, "voter")} up, {(Word is "HEALTHY" or "DEGRADED" ? $"can lose {CanLose}" : $"{Needed} needed")}{Trouble}";
+        $"{Word}  {Up}/{Words.Count(Voters, "voter")} up, "
+        + $"{(Word is "HEALTHY" or "DEGRADED" ? $"tolerates {Words.Count(CanLose, "failure")}" : $"{Needed} needed")}{Trouble}";
 
-    /// <summary>A status line suffix with the number of troubled members, or empty if there are none.</summary>
-    internal string Trouble => Troubled == 0 ? "" : $", {Troubled} with trouble";
+    /// <summary>A status line suffix with the <see cref="Troubled"/> count, or empty if the count is zero.</summary>
+    internal string Trouble => Troubled == 0 ? "" : $", {Troubled} reporting errors";
 }

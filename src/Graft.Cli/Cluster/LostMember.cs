@@ -5,7 +5,7 @@ namespace Graft.Cli;
 
 /// <summary>Advice for an unresponsive member.</summary>
 /// <remarks>
-/// Removing a voter is the last step: until its replacement has the data and a vote, the cluster needs all remaining
+/// Removing a voter is the last step. Until the replacement has caught up and can vote, the cluster needs all remaining
 /// members.
 /// </remarks>
 internal static class LostMember
@@ -13,13 +13,13 @@ internal static class LostMember
     /// <summary>Returns advice and a suggested command.</summary>
     /// <param name="view">The members.</param>
     /// <param name="member">The unresponsive member.</param>
-    /// <param name="again">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
-    internal static (string Text, string Command) Advice(MembersView view, MemberView member, string again)
+    /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
+    internal static (string Text, string Command) Advice(MembersView view, MemberView member, string commandSuffix)
     {
         string name = NodeNames.Name(member);
 
-        // Detect a node that lost its disk and rejoined under a new ID. The successor is the one heard from most
-        // recently: while it joins it may not have responded yet, and the old member still appears to be up.
+        // Detect a node that lost its disk and rejoined under a new ID. The successor is the member that was heard from
+        // more recently: a joining successor may not have responded yet, while the old member still appears to be up.
         MemberView? successor =
             member.Address.Length == 0
                 ? null
@@ -29,23 +29,26 @@ internal static class LostMember
                     && ClusterHealth.IsUp(view, other)
                     && other.SilentFor < member.SilentFor
                 );
-        string remove = $"graft member remove {NodeNames.Unique(view, member)}{again}";
+        string remove = $"graft member remove {NodeNames.Unique(view, member)}{commandSuffix}";
         if (successor is not null)
         {
-            string when = Votes(successor) || !Votes(member) ? "" : "when that votes, ";
-            return ($"{name} has lost its disk, and is back as a new node; {when}remove the old member", remove);
+            string when = Votes(successor) || !Votes(member) ? "" : "once the new node is a voter, ";
+            return ($"{name} lost its disk and rejoined as a new node; {when}remove the old member", remove);
         }
 
         // The member is joining, or the leader is new.
         if (member is { Phase: CatchUpPhase.Unheard, IsReachable: true })
         {
-            return ($"{name} hasn't answered yet. Look again", "graft status" + again);
+            return ($"{name} has not responded yet. Check again", "graft status" + commandSuffix);
         }
 
-        // Don't suggest the remove command for a voter: users would run it before the replacement exists.
+        // Don't suggest removing a voter, because users would run the command before the replacement exists.
         return Votes(member)
-            ? ($"start {name} again. If its machine is lost, replace it", "graft help replace-a-machine")
-            : ($"start {name} again. If its machine is lost, remove it", remove);
+            ? (
+                $"restart {name}. If its machine is permanently lost, replace the member",
+                "graft help replace-a-machine"
+            )
+            : ($"restart {name}. If its machine is permanently lost, remove the member", remove);
     }
 
     private static bool Votes(MemberView member) => member.Member.Role == MemberRole.Voter;

@@ -13,7 +13,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The age of the latest backup by the clock of the node that served it, or null if no backup is known.
+    /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>
     internal TimeSpan? BackupAge
     {
@@ -53,25 +53,25 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         CancellationToken cancellation
     )
     {
-        var asked = new List<Task<Row?>>();
+        var queries = new List<Task<Row?>>();
         foreach (MemberView member in view.Members)
         {
             if (ClusterHealth.IsUp(view, member) && member.Address.Length > 0)
             {
-                asked.Add(QueryAsync(run, member, cancellation));
+                queries.Add(QueryAsync(run, member, cancellation));
             }
         }
 
-        var answered = new List<Row>();
-        foreach (Task<Row?> one in asked)
+        var rows = new List<Row>();
+        foreach (Task<Row?> query in queries)
         {
-            if (await one is { } row)
+            if (await query is { } row)
             {
-                answered.Add(row);
+                rows.Add(row);
             }
         }
 
-        return new MemberHealth(answered);
+        return new MemberHealth(rows);
     }
 
     private static async Task<Row?> QueryAsync(Invocation run, MemberView member, CancellationToken cancellation)
@@ -99,6 +99,6 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     }
 
     /// <param name="Node">The member.</param>
-    /// <param name="Vitals">The health that it reported.</param>
+    /// <param name="Vitals">The health that the member reported.</param>
     internal sealed record Row(NodeId Node, NodeVitals Vitals);
 }

@@ -4,10 +4,10 @@ using Graft.Network;
 
 namespace Graft.Cli;
 
-/// <summary>Display names for nodes: the node's name, otherwise its address, otherwise its ID.</summary>
+/// <summary>Display names for nodes. Uses the node's name if there is one, then the address, then the ID.</summary>
 internal static class NodeNames
 {
-    /// <summary>Returns a node's name and address. Each is empty if the node never reported it.</summary>
+    /// <summary>Returns a node's name and address. A value that the node never reported is empty.</summary>
     internal static (string Name, string Address) Find(
         NodeId node,
         ImmutableArray<(NodeId Node, string Address)> addresses
@@ -44,13 +44,13 @@ internal static class NodeNames
                 }
             ),
             _ => throw new FailureException(
-                new Failure(FailureCode.Refused, $"{named.Length} members are called '{name}'")
+                new Failure(FailureCode.Refused, $"{named.Length} members match '{name}'")
                 {
                     Facts =
                     [
-                        "name it by its id",
+                        "specify the member by node ID",
                         .. named.Select(member =>
-                            $"{member.Node} at {member.Address}, last heard: {Seen(member, view.Leader)}"
+                            $"{member.Node} at {member.Address}, last contact: {Seen(member, view.Leader)}"
                         ),
                     ],
                     Outcome = Outcome.NotApplied,
@@ -71,7 +71,9 @@ internal static class NodeNames
     internal static string Unique(MembersView view, MemberView member) =>
         view.Members.Count(other => Name(other) == Name(member)) == 1 ? Name(member) : member.Node.ToString();
 
-    /// <summary>Returns the member, with its ID as its name if another member has the same display name.</summary>
+    /// <summary>
+    /// Returns the member, with the name replaced by the ID if another member has the same display name.
+    /// </summary>
     internal static MemberView Distinct(MembersView view, MemberView member) =>
         Unique(view, member) is { } called && called != Name(member) ? member with { Name = called } : member;
 
@@ -106,8 +108,8 @@ internal static class NodeNames
         };
 
     /// <summary>
-    /// Formats the time since the current leader last heard from a member. An earlier leader may have heard from it
-    /// just before.
+    /// Formats the time since the current leader last heard from a member. A previous leader may have heard from the
+    /// member more recently.
     /// </summary>
     internal static string Seen(MemberView member, NodeId leader) =>
         member.Node == leader ? "now"

@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft.Cli;
 
-/// <summary>A node's report of its own health.</summary>
+/// <summary>The health report that a node returns about itself.</summary>
 /// <param name="Vitals">The reported values.</param>
 /// <param name="ClockOffset">
 /// How far the node's clock is ahead of this machine's, to within half of <paramref name="RoundTrip"/>.
@@ -14,7 +14,7 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
     /// <summary>Queries one specific node, without forwarding or failover.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="node">The node's address.</param>
-    /// <param name="patience">The timeout for each step.</param>
+    /// <param name="timeout">The timeout for each step.</param>
     /// <param name="isMeasured">Whether to make a warm-up call first, so that the timing excludes cold code.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="hasState">Whether the node is a member with a state machine.</param>
@@ -22,7 +22,7 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
     internal static async Task<NodeReport> QueryAsync(
         Invocation run,
         NodeAddress node,
-        TimeSpan patience,
+        TimeSpan timeout,
         bool isMeasured,
         CancellationToken cancellation,
         bool hasState = false
@@ -30,10 +30,10 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
     {
         try
         {
-            CallConnection connection = await run.Lines.OpenAsync(run, node, patience, cancellation);
+            CallConnection connection = await run.Lines.OpenAsync(run, node, timeout, cancellation);
             if (isMeasured)
             {
-                await connection.CallAsync(CallMethod.Vitals, GraftNode.DefaultGroup, default, patience, cancellation);
+                await connection.CallAsync(CallMethod.Vitals, GraftNode.DefaultGroup, default, timeout, cancellation);
             }
 
             long began = run.Terminal.Time.GetTimestamp();
@@ -41,7 +41,7 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
                 CallMethod.Vitals,
                 GraftNode.DefaultGroup,
                 default,
-                patience,
+                timeout,
                 cancellation
             );
             NodeReport report = Read(
@@ -53,7 +53,7 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
             return hasState && report.Vitals.Version.Length == 0
                 ? report with
                 {
-                    Vitals = await ProbeStateAsync(connection, report.Vitals, patience, cancellation),
+                    Vitals = await ProbeStateAsync(connection, report.Vitals, timeout, cancellation),
                 }
                 : report;
         }
@@ -66,12 +66,12 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
                 )
             );
         }
-        catch (IOException unanswered)
+        catch (IOException exception)
         {
             throw new FailureException(
-                new Failure(FailureCode.Unreachable, $"{node} doesn't answer")
+                new Failure(FailureCode.Unreachable, $"{node} is not responding")
                 {
-                    Facts = [unanswered.Message.TrimEnd('.')],
+                    Facts = [exception.Message.TrimEnd('.')],
                 }
             );
         }
@@ -81,30 +81,30 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
         }
     }
 
-    // Older embedded nodes don't report their health. Probe with a read that any state satisfies: a halted node rejects
-    // it with the reason.
+    // Older embedded nodes don't report their health. Probe with a read that any state satisfies: only a halted node
+    // rejects such a read, and the rejection includes the reason.
     private static async Task<NodeVitals> ProbeStateAsync(
         CallConnection connection,
         NodeVitals vitals,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
-        byte[] question = new ReadCall(ReadConsistency.AtLeast(LogIndex.Zero), null).Encode();
+        byte[] request = new ReadCall(ReadConsistency.AtLeast(LogIndex.Zero), null).Encode();
         CallReply reply = await connection.CallAsync(
             CallMethod.Read,
             GraftNode.DefaultGroup,
-            question,
-            patience,
+            request,
+            timeout,
             cancellation
         );
         return
             reply.Status == ReplyStatus.NotRead
-            && FailureReply.TryRead(reply.Body.Span, out FailureReply why)
-            && why.Reason == RejectReason.ApplyHalted
+            && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+            && failure.Reason == RejectReason.ApplyHalted
             ? vitals with
             {
-                Trouble = why.Text,
+                Trouble = failure.Text,
                 IsHalted = true,
             }
             : vitals;
@@ -121,10 +121,12 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
             );
         }
 
-        string why =
+        string reason =
             reply.Status != ReplyStatus.Done && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
                 ? failure.Text.TrimEnd('.')
-                : "this version of graft doesn't understand its answer";
-        throw new FailureException(new Failure(FailureCode.Error, $"{node} doesn't say how it is") { Facts = [why] });
+                : "this version of graft can't parse the response";
+        throw new FailureException(
+            new Failure(FailureCode.Error, $"failed to get a health report from {node}") { Facts = [reason] }
+        );
     }
 }

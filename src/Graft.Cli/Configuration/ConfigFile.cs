@@ -12,8 +12,8 @@ internal sealed class ConfigFile
 {
     internal const string ContextsKey = "contexts";
 
-    // Keys from the Go implementation's file, in milliseconds. Its heartbeat interval is configurable, but ours is a
-    // tenth of the election timeout.
+    // Keys from the Go implementation's configuration file, in milliseconds. The heartbeat key is accepted but ignored,
+    // because the heartbeat interval here is always a tenth of the election timeout.
     private const string TimeoutsKey = "timeouts";
     private const string ElectionKey = "election";
     private const string HeartbeatKey = "heartbeat";
@@ -36,7 +36,7 @@ internal sealed class ConfigFile
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Usage, $"the configuration file '{name}' can't be read")
+                new Failure(FailureCode.Usage, $"can't read the configuration file '{name}'")
                 {
                     Facts = [unreadable.Message],
                 }
@@ -55,9 +55,9 @@ internal sealed class ConfigFile
         {
             yaml.Load(new StringReader(text));
         }
-        catch (YamlException wrong)
+        catch (YamlException exception)
         {
-            throw Failure.Usage($"{name}:{wrong.Start.Line}: this is no YAML: {wrong.Message.TrimEnd('.')}");
+            throw Failure.Usage($"{name}:{exception.Start.Line}: invalid YAML: {exception.Message.TrimEnd('.')}");
         }
 
         if (yaml.Documents is [{ RootNode: YamlMappingNode root }])
@@ -66,7 +66,7 @@ internal sealed class ConfigFile
         }
         else if (yaml.Documents.Count > 0 && yaml.Documents[0].RootNode is not YamlScalarNode { Value: null or "" })
         {
-            throw file.Invalid(yaml.Documents[0].RootNode, "expected lines such as 'timeout: 5s'");
+            throw file.Invalid(yaml.Documents[0].RootNode, "expected a mapping of settings, such as 'timeout: 5s'");
         }
 
         return file;
@@ -126,7 +126,10 @@ internal sealed class ConfigFile
                 || milliseconds == 0
             )
             {
-                throw Invalid(value, $"{TimeoutsKey}.{name}: expected milliseconds, found '{text}'");
+                throw Invalid(
+                    value,
+                    $"{TimeoutsKey}.{name}: expected a positive number of milliseconds, found '{text}'"
+                );
             }
 
             if (name == ElectionKey)
@@ -156,7 +159,11 @@ internal sealed class ConfigFile
 
         if (setting.IsSecret)
         {
-            throw Invalid(key, $"a secret can't stand in a configuration file; name its own file there: '{name}-file'");
+            throw Invalid(
+                key,
+                "secrets are not allowed in a configuration file; put the secret in a separate file and "
+                    + $"set '{name}-file'"
+            );
         }
 
         string text = TextOf(value, name);
@@ -172,7 +179,7 @@ internal sealed class ConfigFile
 
         if (!into.TryAdd(name, new FoundSetting(text, Location(key))))
         {
-            throw Invalid(key, $"'{name}' is there twice");
+            throw Invalid(key, $"'{name}' is set more than once");
         }
     }
 
@@ -184,17 +191,15 @@ internal sealed class ConfigFile
                 ',',
                 list.Children.Cast<YamlScalarNode>().Select(static each => each.Value)
             ),
-            _ => throw Invalid(value, $"{name}: expected one value"),
+            _ => throw Invalid(value, $"{name}: expected a single value"),
         };
 
     private string NameOf(YamlNode key) =>
-        key is YamlScalarNode { Value: { Length: > 0 } name }
-            ? name
-            : throw Invalid(key, "expected the name of a setting");
+        key is YamlScalarNode { Value: { Length: > 0 } name } ? name : throw Invalid(key, "expected a setting name");
 
     private YamlMappingNode MappingOf(YamlNode value, string name) =>
         value as YamlMappingNode
-        ?? throw Invalid(value, $"{name}: expected indented lines below it, such as 'cluster: 10.0.0.5:8080'");
+        ?? throw Invalid(value, $"{name}: expected an indented mapping, such as 'cluster: 10.0.0.5:8080'");
 
     private string Location(YamlNode node) => $"{_name}:{node.Start.Line}";
 
@@ -202,11 +207,11 @@ internal sealed class ConfigFile
 
     private FailureException Unknown(YamlNode key, string name, string[] known) =>
         new(
-            new Failure(FailureCode.Usage, $"{Location(key)}: there is no setting '{name}'")
+            new Failure(FailureCode.Usage, $"{Location(key)}: unknown setting '{name}'")
             {
                 Facts = Suggestions.For(name.Replace('_', '-'), known) is { Length: > 0 } near
                     ? [$"did you mean: {string.Join(", ", near)}"]
-                    : [$"there are: {string.Join(", ", known)}"],
+                    : [$"valid settings: {string.Join(", ", known)}"],
                 Hints = ["graft config explain"],
             }
         );

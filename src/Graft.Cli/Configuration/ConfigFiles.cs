@@ -3,13 +3,13 @@ namespace Graft.Cli;
 /// <summary>Locates the configuration files that apply.</summary>
 /// <remarks>
 /// An explicitly specified file is the only one read. Otherwise commands read the user's file and the system-wide file,
-/// and nodes read the working directory's file and the system-wide file. Commands ignore the working directory because
-/// another person's file there could send their credentials to any address.
+/// and nodes read the working directory's file and the system-wide file. Commands ignore the working directory, because
+/// a file that someone else placed there could send the user's credentials to any address.
 /// </remarks>
 internal static class ConfigFiles
 {
     internal const string Variable = "GRAFT_CONFIG";
-    internal const string OfDirectory = "graft.yml";
+    internal const string WorkingDirectoryFile = "graft.yml";
 
     /// <summary>The special file name that disables configuration files.</summary>
     internal const string Nothing = "none";
@@ -27,7 +27,7 @@ internal static class ConfigFiles
             return (only == Nothing ? [] : [only], true);
         }
 
-        return use == SettingUse.Nodes ? ([OfDirectory, OfMachine], false)
+        return use == SettingUse.Nodes ? ([WorkingDirectoryFile, OfMachine], false)
             : OfUser(terminal) is { } user ? ([user, OfMachine], false)
             : ([OfMachine], false);
     }

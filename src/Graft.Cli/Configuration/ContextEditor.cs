@@ -90,7 +90,7 @@ internal static class ContextEditor
 
     private static string Join(IEnumerable<string> lines) => string.Join('\n', lines) + "\n";
 
-    // Leave the value unquoted if YAML can't misinterpret it.
+    // Leaves a value unquoted only if a YAML parser can't misinterpret the plain form.
     internal static string Quote(string value)
     {
         bool isPlain =

@@ -14,7 +14,7 @@ internal static class SettingCatalog
         "cluster",
         SeedList.Variable,
         "--cluster",
-        "Nodes of the cluster, one or several with commas. A new node joins their cluster"
+        "Comma-separated addresses of cluster nodes. A new node joins the cluster that they belong to"
     )
     {
         Use = Both,
@@ -26,7 +26,7 @@ internal static class SettingCatalog
         "output",
         "GRAFT_OUTPUT",
         "--output",
-        "How results are printed: table, wide, json, jsonl, csv or sheet"
+        "Output format: table, wide, json, jsonl, csv or sheet"
     )
     {
         Default = "table",
@@ -35,7 +35,7 @@ internal static class SettingCatalog
         "timeout",
         "GRAFT_TIMEOUT",
         "--timeout",
-        "How long a whole command may take"
+        "Timeout for the whole command"
     )
     {
         Default = "5s",
@@ -44,7 +44,7 @@ internal static class SettingCatalog
         "no-input",
         "GRAFT_NO_INPUT",
         "--no-input",
-        "Never ask. A command that needs an answer fails instead"
+        "Never prompt. A command that needs input fails instead"
     )
     {
         IsSwitch = true,
@@ -54,7 +54,7 @@ internal static class SettingCatalog
         "color",
         "GRAFT_COLOR",
         "--color",
-        "Use colours: auto (at a terminal), always or never"
+        "When to use color: auto (on a terminal), always or never"
     )
     {
         Default = "auto",
@@ -63,13 +63,13 @@ internal static class SettingCatalog
         "context",
         "GRAFT_CONTEXT",
         "--context",
-        "The context to use, if a command names none"
+        "The context to use when a command doesn't specify one"
     );
     internal static readonly Setting History = new(
         "history",
         "GRAFT_HISTORY",
         "",
-        "File for the shell's history; 'off' for none"
+        "History file for the SQL shell; 'off' disables history"
     )
     {
         Default = "~/.local/state/graft/history",
@@ -78,13 +78,13 @@ internal static class SettingCatalog
         "pager",
         "GRAFT_PAGER",
         "",
-        "Program for results that don't fit the terminal; 'off' for none"
+        "Pager for results that don't fit the terminal; 'off' disables paging"
     )
     {
         Default = "$PAGER, or less -FRSX",
     };
 
-    internal static readonly Setting Token = new("token", "GRAFT_TOKEN", "--token", "A token to log in with")
+    internal static readonly Setting Token = new("token", "GRAFT_TOKEN", "--token", "Token to authenticate with")
     {
         IsOfCluster = true,
         IsSecret = true,
@@ -94,19 +94,19 @@ internal static class SettingCatalog
         "token-file",
         "GRAFT_TOKEN_FILE",
         "--token-file",
-        "A file with a token to log in with"
+        "File containing the token to authenticate with"
     )
     {
         IsOfCluster = true,
         IsPath = true,
         Group = SettingGroup.Login,
     };
-    internal static readonly Setting User = new("user", "GRAFT_USER", "--user", "The user to log in as")
+    internal static readonly Setting User = new("user", "GRAFT_USER", "--user", "User to authenticate as")
     {
         IsOfCluster = true,
         Group = SettingGroup.Login,
     };
-    internal static readonly Setting Password = new("password", "GRAFT_PASSWORD", "", "That user's password")
+    internal static readonly Setting Password = new("password", "GRAFT_PASSWORD", "", "The user's password")
     {
         IsOfCluster = true,
         IsSecret = true,
@@ -115,7 +115,7 @@ internal static class SettingCatalog
         "password-file",
         "GRAFT_PASSWORD_FILE",
         "--password-file",
-        "A file with that user's password"
+        "File containing the user's password"
     )
     {
         IsOfCluster = true,
@@ -126,7 +126,7 @@ internal static class SettingCatalog
         "secret-file",
         "GRAFT_SECRET_FILE",
         "--secret-file",
-        "File with the cluster's secret. A node that has one asks every client for a login"
+        "File containing the cluster secret. A node with a secret requires all clients to authenticate"
     )
     {
         Use = Both,
@@ -139,7 +139,7 @@ internal static class SettingCatalog
         "tls",
         "GRAFT_TLS",
         "--tls",
-        "Use TLS, and trust the authorities that the operating system trusts"
+        "Use TLS, and trust the operating system's certificate authorities"
     )
     {
         Use = Both,
@@ -152,7 +152,8 @@ internal static class SettingCatalog
         "plain-login",
         "GRAFT_PLAIN_LOGIN",
         "--plain-login",
-        "Without TLS, send the password or token itself to a node that takes no proof of it (version 0.1.0)"
+        "Allow sending the password or token without TLS to a node that lacks challenge-response authentication "
+            + "(version 0.1.0)"
     )
     {
         IsOfCluster = true,
@@ -164,14 +165,19 @@ internal static class SettingCatalog
         "ca",
         "GRAFT_CA",
         "--ca",
-        "Use TLS, and trust the authorities in this PEM file"
+        "Use TLS, and trust the certificate authorities in this PEM file"
     )
     {
         Use = Both,
         IsOfCluster = true,
         IsPath = true,
     };
-    internal static readonly Setting Certificate = new("cert", "GRAFT_CERT", "--cert", "Own certificate, PEM or PFX")
+    internal static readonly Setting Certificate = new(
+        "cert",
+        "GRAFT_CERT",
+        "--cert",
+        "Certificate that this node or client presents (PEM or PFX)"
+    )
     {
         Use = Both,
         IsOfCluster = true,
@@ -182,7 +188,7 @@ internal static class SettingCatalog
         "key",
         "GRAFT_KEY",
         "--key",
-        "Key of that certificate, if it's in another file"
+        "Private key for the certificate, if stored in a separate file"
     )
     {
         Use = Both,
@@ -195,7 +201,7 @@ internal static class SettingCatalog
         "listen",
         "GRAFT_LISTEN",
         "start ADDRESS",
-        "Where the node listens, for other nodes and for clients"
+        "Address to listen on, for both other nodes and clients"
     )
     {
         Use = SettingUse.Nodes,
@@ -205,7 +211,7 @@ internal static class SettingCatalog
         "advertise",
         "GRAFT_ADVERTISE",
         "--advertise",
-        "Where others reach the node, if that isn't where it listens"
+        "Address that other nodes and clients use to reach this node, if different from the listen address"
     )
     {
         Use = SettingUse.Nodes,
@@ -217,12 +223,12 @@ internal static class SettingCatalog
         Default = "graft-data/HOST-PORT",
     };
 
-    // GRAFT_NAME is taken: it holds the name that graft was invoked as, for suggested commands.
+    // GRAFT_NAME is already used for the name that graft was invoked as, which appears in suggested commands.
     internal static readonly Setting Name = new(
         "name",
         "GRAFT_NODE_NAME",
         "--name",
-        "A name for the node, for graft status and other lists"
+        "Node name, shown by graft status and other commands"
     )
     {
         Use = SettingUse.Nodes,
@@ -231,7 +237,7 @@ internal static class SettingCatalog
         "fsm",
         "GRAFT_FSM",
         "--fsm",
-        "A program of your own in the place of SQLite, the same on every node"
+        "External program to use as the state machine instead of SQLite. Must be the same on every node"
     )
     {
         Use = SettingUse.Nodes,
@@ -241,7 +247,8 @@ internal static class SettingCatalog
         "fsm-protocol",
         "GRAFT_FSM_PROTOCOL",
         "--fsm-protocol",
-        "once: that program runs once for each command; lines: it keeps running, and gets lines of JSON"
+        "How the external state machine runs: once (one process per command) or lines (a long-running process that "
+            + "exchanges JSON lines)"
     )
     {
         Use = SettingUse.Nodes,
@@ -252,7 +259,8 @@ internal static class SettingCatalog
         "sqlite",
         "GRAFT_SQLITE",
         "start --sqlite",
-        "An SQLite library by path or name, the same on every node; 'bundled' for the one that comes with graft"
+        "Path or name of the SQLite library, or 'bundled' for the one included with graft. "
+            + "Must be the same on every node"
     )
     {
         Use = Both,
@@ -263,7 +271,7 @@ internal static class SettingCatalog
         "foreign-keys",
         "GRAFT_FOREIGN_KEYS",
         "--foreign-keys",
-        "Whether a new cluster enforces foreign keys: on or off. Other nodes do as their cluster does"
+        "Whether a new cluster enforces foreign keys: on or off. Nodes that join use the cluster's setting"
     )
     {
         Use = SettingUse.Nodes,
@@ -274,7 +282,8 @@ internal static class SettingCatalog
         "time-zone",
         "GRAFT_TIME_ZONE",
         "--time-zone",
-        "What SQL takes for local time in a new cluster, such as Europe/Berlin; 'graft configuration set' changes it"
+        "Time zone for local time in SQL in a new cluster, such as Europe/Berlin. "
+            + "Change it later with 'graft configuration set'"
     )
     {
         Use = SettingUse.Nodes,
@@ -285,7 +294,8 @@ internal static class SettingCatalog
         "election-timeout",
         "GRAFT_ELECTION_TIMEOUT",
         "--election-timeout",
-        "How long a node waits for a silent leader before it starts an election, the same on every node"
+        "How long a node waits without hearing from the leader before starting an election. "
+            + "Use the same value on every node"
     )
     {
         Use = SettingUse.Nodes,
@@ -296,7 +306,7 @@ internal static class SettingCatalog
         "allow-anonymous",
         "GRAFT_ALLOW_ANONYMOUS",
         "--allow-anonymous",
-        "Accept other machines without a login. Any program that reaches the port may do everything"
+        "Accept unauthenticated connections from other machines. Anyone who can reach the port has full access"
     )
     {
         Use = SettingUse.Nodes,
@@ -308,7 +318,7 @@ internal static class SettingCatalog
         "allow-host",
         "GRAFT_ALLOW_HOST",
         "--allow-host",
-        "Host names to which HTTP requests are accepted, several with commas; * for any. Addresses are always accepted"
+        "Comma-separated host names to accept in HTTP requests, or * for any. IP addresses are always accepted"
     )
     {
         Use = SettingUse.Nodes,
@@ -318,7 +328,7 @@ internal static class SettingCatalog
         "trust-proxy",
         "GRAFT_TRUST_PROXY",
         "--trust-proxy",
-        "Proxies in front of the program of 'graft run', several with commas: their X-Forwarded- headers are believed"
+        "Comma-separated proxies in front of the 'graft run' application whose X-Forwarded-* headers are trusted"
     )
     {
         Use = SettingUse.Nodes,
@@ -328,7 +338,7 @@ internal static class SettingCatalog
         "require-cert",
         "GRAFT_REQUIRE_CERT",
         "--require-cert",
-        "Accept only clients with a certificate of 'ca'"
+        "Require clients to present a certificate issued by the certificate authority in 'ca'"
     )
     {
         Use = SettingUse.Nodes,
@@ -340,7 +350,7 @@ internal static class SettingCatalog
         "allow-plain",
         "GRAFT_ALLOW_PLAIN",
         "--allow-plain",
-        "Accept connections without TLS too, while you turn TLS on in a running cluster"
+        "Also accept connections without TLS, for enabling TLS in a running cluster"
     )
     {
         Use = SettingUse.Nodes,
@@ -352,7 +362,7 @@ internal static class SettingCatalog
         "ui",
         "GRAFT_UI",
         "--ui",
-        "What the console may do: on (all that its user may), readonly, or off"
+        "Web console mode: on (limited only by the user's permissions), readonly or off"
     )
     {
         Use = SettingUse.Nodes,
@@ -363,7 +373,7 @@ internal static class SettingCatalog
         "stop-delay",
         "GRAFT_STOP_DELAY",
         "--stop-delay",
-        "How long a node that is stopped goes on serving first, while load balancers take it out"
+        "How long a node keeps serving after it is asked to stop, so that load balancers can stop routing to it"
     )
     {
         Use = SettingUse.Nodes,
@@ -374,7 +384,7 @@ internal static class SettingCatalog
         "log-level",
         "GRAFT_LOG_LEVEL",
         "--log-level",
-        "How much the node logs: trace, debug, info, warn, error or none"
+        "Log level: trace, debug, info, warn, error or none"
     )
     {
         Use = SettingUse.Nodes,
@@ -384,7 +394,7 @@ internal static class SettingCatalog
         "otlp",
         "OTEL_EXPORTER_OTLP_ENDPOINT",
         "--otlp",
-        "Collector to which the node sends metrics and traces"
+        "OpenTelemetry collector to send metrics and traces to"
     )
     {
         Use = SettingUse.Nodes,
@@ -394,7 +404,7 @@ internal static class SettingCatalog
         "archive",
         "GRAFT_ARCHIVE",
         "--archive",
-        "Folder or bucket to which all writes are archived, so that any moment can be restored; the same on each node"
+        "Directory or bucket to archive all writes to, for point-in-time recovery. Use the same value on every node"
     )
     {
         Use = SettingUse.Nodes,
@@ -404,7 +414,7 @@ internal static class SettingCatalog
         "archive-key",
         "GRAFT_ARCHIVE_KEY",
         "--archive-key",
-        "File with the key that encrypts the archive"
+        "File containing the archive's encryption key"
     )
     {
         Use = SettingUse.Nodes,
@@ -415,7 +425,7 @@ internal static class SettingCatalog
         "archive-days",
         "GRAFT_ARCHIVE_DAYS",
         "--archive-days",
-        "For how many days any moment can be restored"
+        "Retention period for point-in-time recovery, in days"
     )
     {
         Use = SettingUse.Nodes,

@@ -14,7 +14,7 @@ internal static class SwitchText
 
     /// <summary>Normalizes a Boolean to the form that settings use: <c>1</c> or <c>0</c>.</summary>
     /// <exception cref="FailureException">
-    /// The value is not recognized. Treating it as "off" could leave a node unprotected.
+    /// The value is not recognized. Treating an unknown value as "off" could leave a node unprotected.
     /// </exception>
     internal static string Read(string text, string source) =>
         TryRead(text) switch

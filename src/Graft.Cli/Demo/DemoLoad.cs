@@ -17,9 +17,9 @@ internal sealed class DemoLoad(GraftClient client)
     );
 
     /// <summary>Writes until canceled.</summary>
-    /// <param name="tell">Receives a statistics line every five seconds.</param>
+    /// <param name="report">Receives a statistics line every five seconds.</param>
     /// <param name="cancellation">Stops the load.</param>
-    internal async Task RunAsync(Action<string> tell, CancellationToken cancellation)
+    internal async Task RunAsync(Action<string> report, CancellationToken cancellation)
     {
         (int done, int rejected, int unknown) = (0, 0, 0);
         TimeSpan slowest = TimeSpan.Zero;
@@ -50,7 +50,7 @@ internal sealed class DemoLoad(GraftClient client)
             slowest = took > slowest ? took : slowest;
             if (Stopwatch.GetElapsedTime(began) > ReportInterval)
             {
-                tell(Line(done, rejected, unknown, slowest, Stopwatch.GetElapsedTime(began)));
+                report(Line(done, rejected, unknown, slowest, Stopwatch.GetElapsedTime(began)));
                 (done, rejected, unknown, slowest, began) = (0, 0, 0, TimeSpan.Zero, Stopwatch.GetTimestamp());
             }
         }
@@ -59,6 +59,7 @@ internal sealed class DemoLoad(GraftClient client)
     internal static string Line(int done, int rejected, int unknown, TimeSpan slowest, TimeSpan elapsed) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"load: {done / elapsed.TotalSeconds:0} writes/s, {rejected} rejected, {unknown} unknown, slowest {slowest.TotalMilliseconds:0} ms"
+            $"load: {done / elapsed.TotalSeconds:0} writes/s, {rejected} rejected, {unknown} unknown, slowest "
+                + $"{slowest.TotalMilliseconds:0} ms"
         );
 }

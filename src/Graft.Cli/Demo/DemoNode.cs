@@ -24,13 +24,13 @@ internal sealed class DemoNode : IAsyncDisposable
 
     private string LogFile => Path.Join(_directory, $"{Name}.log");
 
-    /// <summary>Starts the node, reusing any existing data, and waits until it is ready.</summary>
+    /// <summary>Starts the node, reusing any existing data, and waits until the node is ready.</summary>
     /// <param name="listen">The listen address for the first start.</param>
     /// <param name="peer">A member of the cluster to join, or null to bootstrap a new cluster.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     internal async Task StartAsync(NodeAddress listen, NodeAddress? peer, CancellationToken cancellation)
     {
-        string[] how = peer is { } member ? ["-c", member.ToString()] : ["--bootstrap"];
+        string[] joinArguments = peer is { } member ? ["-c", member.ToString()] : ["--bootstrap"];
         ProcessStartInfo start = OwnProcess([
             "start",
             (Address ?? listen).ToString(),
@@ -42,9 +42,9 @@ internal sealed class DemoNode : IAsyncDisposable
             "--tied",
             "--log-level",
             "info",
-            .. how,
+            .. joinArguments,
         ]);
-        Process process = Process.Start(start) ?? throw new IOException($"The process of {Name} wasn't started.");
+        Process process = Process.Start(start) ?? throw new IOException($"Failed to start the process for {Name}.");
         _process = process;
         process.ErrorDataReceived += (_, line) =>
         {
@@ -58,15 +58,17 @@ internal sealed class DemoNode : IAsyncDisposable
         string? ready = await process.StandardOutput.ReadLineAsync(cancellation);
         if (ready is null)
         {
-            throw new FailureException(new Failure(FailureCode.Error, $"{Name} didn't start") { Facts = [.. Tail()] });
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"{Name} failed to start") { Facts = [.. Tail()] }
+            );
         }
 
-        using JsonDocument said = JsonDocument.Parse(ready);
-        Address = NodeAddress.Parse(said.RootElement.GetProperty("address").GetString()!);
-        Id = said.RootElement.GetProperty("id").GetString()!;
+        using JsonDocument document = JsonDocument.Parse(ready);
+        Address = NodeAddress.Parse(document.RootElement.GetProperty("address").GetString()!);
+        Id = document.RootElement.GetProperty("id").GetString()!;
     }
 
-    /// <summary>Kills the process to imitate a power loss: it sends, writes and flushes nothing more.</summary>
+    /// <summary>Kills the process to simulate a power loss, with no further messages, writes or fsyncs.</summary>
     internal async Task CrashAsync()
     {
         if (_process is { } process)
@@ -78,7 +80,7 @@ internal sealed class DemoNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the node gracefully, so that it can be restarted on its data.</summary>
+    /// <summary>Shuts the node down gracefully, leaving the data ready for a restart.</summary>
     internal async Task StopAsync()
     {
         if (_process is { } process)

@@ -53,13 +53,16 @@ internal sealed class DemoRun : IAsyncDisposable
     internal async Task StartAsync(CancellationToken cancellation)
     {
         Directory.CreateDirectory(_directory);
-        Print($"Starting a throw-away {_nodes.Length}-node cluster in {_directory} ...\n");
+        Print($"Starting a temporary {_nodes.Length}-node cluster in {_directory} ...\n");
         await _nodes[0].StartAsync(FreePort(_port), null, cancellation);
-        NodeAddress founder = _nodes[0].Address!.Value;
+        NodeAddress bootstrapNode = _nodes[0].Address!.Value;
         await Task.WhenAll(
             _nodes
                 .Skip(1)
-                .Select((node, at) => node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), founder, cancellation))
+                .Select(
+                    (node, at) =>
+                        node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), bootstrapNode, cancellation)
+                )
         );
         _client = new GraftClient(new ClientOptions { Seeds = [.. _nodes.Select(node => node.Address!.Value)] });
 
@@ -133,7 +136,7 @@ internal sealed class DemoRun : IAsyncDisposable
                 );
                 if (leader is null)
                 {
-                    PrintEvent("nobody leads, so there is nobody to crash");
+                    PrintEvent("there is no leader to crash");
                     break;
                 }
 
@@ -145,7 +148,7 @@ internal sealed class DemoRun : IAsyncDisposable
                 PrintEvent(
                     down.Length == 0
                         ? "all nodes are up"
-                        : $"you start {string.Join(", ", down.Select(node => node.Name))} again"
+                        : $"restarting {string.Join(", ", down.Select(node => node.Name))}"
                 );
                 await Task.WhenAll(down.Select(node => node.StartAsync(default, _nodes[0].Address, cancellation)));
                 foreach (DemoNode node in down)
@@ -155,18 +158,20 @@ internal sealed class DemoRun : IAsyncDisposable
 
                 break;
             case 'w' when _load is null:
-                PrintEvent("you started a write load; w stops it");
+                PrintEvent("write load started; press w to stop it");
                 _load = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
                 _loading = new DemoLoad(_client!).RunAsync(PrintEvent, _load.Token);
                 break;
             case 'w':
                 await StopLoadAsync();
-                PrintEvent("the write load has stopped");
+                PrintEvent("write load stopped");
                 break;
             case ' ' or '\n' or '\r':
                 break;
             default:
-                PrintEvent("k crashes the leader, h starts what is down, w is a write load, s a SQL shell, q quits");
+                PrintEvent(
+                    "keys: k crash the leader, h restart crashed nodes, w toggle write load, s SQL shell, q quit"
+                );
                 break;
         }
     }
@@ -178,7 +183,7 @@ internal sealed class DemoRun : IAsyncDisposable
         await using var output = new ShellOutput(run.Terminal);
         await using var session = new ShellSession(run, connection, new ShellSettings { ShowsChanges = true }, output);
         await new InteractiveShell(run, session).RunAsync(cancellation);
-        PrintEvent("the shell has ended; the demo goes on");
+        PrintEvent("the shell exited; the demo is still running");
     }
 
     private async Task StopLoadAsync()
@@ -232,14 +237,11 @@ internal sealed class DemoRun : IAsyncDisposable
         Print(
             string.Concat(
                 _nodes.Select(node =>
-                    $"  {node.Name}  {node.Address}  {(node.Id == view.Leader.ToString() ? $"leader     term {view.Term.Value}" : "follower")}\n"
+                    $"  {node.Name}  {node.Address}  "
+                    + $"{(node.Id == view.Leader.ToString() ? $"leader     term {view.Term.Value}" : "follower")}\n"
                 )
             )
-                + (
-                    isLoaded
-                        ? $"Loaded sample data: {DemoSample.Loaded}.\n"
-                        : "The data of the last time is still there.\n"
-                )
+                + (isLoaded ? $"Loaded sample data: {DemoSample.Loaded}.\n" : "Using the data from the previous run.\n")
                 + $"""
 
                   See it      http://{_nodes[0].Address}/ui/
@@ -278,7 +280,7 @@ internal sealed class DemoRun : IAsyncDisposable
 
     private string NameOf(NodeId id) => _nodes.FirstOrDefault(node => node.Id == id.ToString())?.Name ?? id.ToString();
 
-    // Prefer the well-known port if it is free. Otherwise use any port.
+    // Use the requested port if available, and otherwise let the operating system choose one.
     private static NodeAddress FreePort(int wanted)
     {
         try

@@ -8,7 +8,7 @@ internal static class ArchiveChecks
     // A normal upload to a bucket can take this long.
     private static readonly TimeSpan NormalLag = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether the cluster's data belongs to a program of <c>graft run</c>, which isn't archived.</summary>
+    /// <summary>Whether the cluster runs a <c>graft run</c> application, whose databases are not archived.</summary>
     internal static bool HasProgram(IReadOnlyList<(string Node, NodeReport Report)> reports) =>
         reports.Any(static each => each.Report.Vitals.Program.Length > 0);
 
@@ -25,14 +25,15 @@ internal static class ArchiveChecks
             return;
         }
 
-        // Nodes of 0.2.0 accept the setting, and so do members that were started with graft start.
+        // graft run rejects --archive, but a node can still have an archive if the node runs 0.2.0 or was started with
+        // graft start.
         if (HasProgram(reports))
         {
             checks.Add(
                 CheckLevel.Fail,
                 $"the archive of {string.Join(", ", with.Select(static each => each.Node))} doesn't contain the "
-                    + "program's databases",
-                "graft run can't archive them. Remove the archive setting, and make regular backups",
+                    + "application's databases",
+                "graft run doesn't support archiving. Remove the archive setting, and make regular backups",
                 "graft backup FILE"
             );
             return;
@@ -43,28 +44,29 @@ internal static class ArchiveChecks
             string time = vitals is { ArchiveTroubleSince: { } since, Clock: { } now }
                 ? $" for {Durations.Roughly(now - since)}"
                 : "";
-            checks.Add(CheckLevel.Fail, $"{node} hasn't been able to use the archive{time}", vitals.ArchiveTrouble);
+            checks.Add(CheckLevel.Fail, $"{node} has been unable to use the archive{time}", vitals.ArchiveTrouble);
         }
 
         string[] without =
         [
             .. reports.Where(static each => each.Report.Vitals.Archive.Length == 0).Select(static each => each.Node),
         ];
-        string[] places = [.. with.Select(static each => each.Vitals.Archive).Distinct(StringComparer.Ordinal)];
+        string[] locations = [.. with.Select(static each => each.Vitals.Archive).Distinct(StringComparer.Ordinal)];
         if (without.Length > 0)
         {
             checks.Add(
                 CheckLevel.Warn,
-                $"{string.Join(", ", without)} {(without.Length == 1 ? "has" : "have")} no archive, and the others do",
-                "while such a node leads, no write is archived. Start it with the same --archive"
+                $"{string.Join(", ", without)} {(without.Length == 1 ? "has" : "have")} no archive configured, but "
+                    + "the other nodes do",
+                "writes are not archived while such a node is the leader. Start all nodes with the same --archive"
             );
         }
-        else if (places.Length > 1)
+        else if (locations.Length > 1)
         {
             checks.Add(
                 CheckLevel.Warn,
-                $"nodes have different archives: {string.Join(", ", places)}",
-                "each has the writes of some leaders only. Start all nodes with the same --archive"
+                $"nodes have different archives: {string.Join(", ", locations)}",
+                "each archive contains only the writes of some leaders. Start all nodes with the same --archive"
             );
         }
         else if (with.All(static each => each.Vitals.ArchiveTrouble.Length == 0))
@@ -73,8 +75,8 @@ internal static class ArchiveChecks
             checks.Add(
                 CheckLevel.Ok,
                 behind > NormalLag
-                    ? $"writes are archived in {places[0]}, but for those of the last {Durations.Roughly(behind)}"
-                    : $"all writes are archived in {places[0]}"
+                    ? $"writes are archived in {locations[0]}, with a lag of {Durations.Roughly(behind)}"
+                    : $"all writes are archived in {locations[0]}"
             );
         }
     }

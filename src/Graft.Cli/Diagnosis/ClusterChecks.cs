@@ -16,14 +16,14 @@ internal static class ClusterChecks
     // rows.
     private static readonly TimeSpan OffsetMax = TimeSpan.FromSeconds(1);
 
-    // A leader with a disk this slow occasionally loses leadership unnecessarily.
+    // A leader whose fsync latency exceeds this occasionally loses leadership unnecessarily.
     private static readonly TimeSpan FlushMax = TimeSpan.FromMilliseconds(250);
 
-    /// <param name="checks">Takes what is found.</param>
-    /// <param name="run">Who asks.</param>
-    /// <param name="connection">The cluster.</param>
-    /// <param name="backupAge">How old the last backup may be; null if backups are made another way.</param>
-    /// <param name="cancellation">Ctrl+C.</param>
+    /// <param name="checks">Receives the results.</param>
+    /// <param name="run">The current invocation.</param>
+    /// <param name="connection">The connection to the cluster.</param>
+    /// <param name="backupAge">The maximum age of the last backup, or null to skip the backup check.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <returns>Whether the cluster has a leader and is known to serve SQL.</returns>
     internal static async Task<bool> AddAsync(
         Checks checks,
@@ -54,19 +54,22 @@ internal static class ClusterChecks
 
     /// <param name="checks">Receives the results.</param>
     /// <param name="view">The members.</param>
-    /// <param name="again">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
-    internal static void AddMembers(Checks checks, MembersView view, string again = "")
+    /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
+    internal static void AddMembers(Checks checks, MembersView view, string commandSuffix = "")
     {
         ClusterHealth health = ClusterHealth.Of(view);
         checks.Add(
             CheckLevel.Ok,
-            $"{(view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString())} leads in term {view.Term.Value}"
+            $"{(view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString())} is the "
+                + $"leader in term {view.Term.Value}"
         );
         checks.Add(
             health.CanLose > 0 ? CheckLevel.Ok : CheckLevel.Warn,
-            $"{health.Up} of {Words.Count(health.Voters, "voter")} up; the cluster can lose {health.CanLose}",
+            $"{health.Up} of {Words.Count(health.Voters, "voter")} up; "
+                + $"the cluster tolerates {Words.Count(health.CanLose, "failure")}",
             health.CanLose > 0 ? ""
-                : health.Voters < 3 ? "one more failure stops all writes. With three voters the cluster can lose one"
+                : health.Voters < 3
+                    ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
                 : "one more failure stops all writes",
             health.Voters < 3 ? "graft start ADDRESS -c PEER" : ""
         );
@@ -74,8 +77,8 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Warn,
-                $"{health.Voters} voters can lose no more nodes than {health.Voters - 1}",
-                "add one, or make one a learner"
+                $"{health.Voters} voters tolerate no more failures than {health.Voters - 1} voters",
+                "add a voter, or demote one to a learner"
             );
         }
 
@@ -83,8 +86,8 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Warn,
-                "a change of members is under way",
-                "it ends by itself once the new members have caught up and enough voters answer"
+                "a membership change is in progress",
+                "the change completes automatically once the new members have caught up and enough voters respond"
             );
         }
 
@@ -93,10 +96,10 @@ internal static class ClusterChecks
             string name = NodeNames.Name(member);
             if (!ClusterHealth.IsUp(view, member))
             {
-                (string advice, string command) = LostMember.Advice(view, member, again);
+                (string advice, string command) = LostMember.Advice(view, member, commandSuffix);
                 checks.Add(
                     CheckLevel.Fail,
-                    $"{name} doesn't answer; last heard: {NodeNames.Seen(member, view.Leader)}",
+                    $"{name} is not responding; last contact: {NodeNames.Seen(member, view.Leader)}",
                     advice,
                     command
                 );
@@ -105,17 +108,17 @@ internal static class ClusterChecks
             {
                 checks.Add(
                     CheckLevel.Ok,
-                    $"{name} is a learner, and has caught up",
-                    "to give it a vote:",
-                    $"graft member promote {NodeNames.Unique(view, member)}{again}"
+                    $"{name} is a learner and has caught up",
+                    "to promote it to a voter:",
+                    $"graft member promote {NodeNames.Unique(view, member)}{commandSuffix}"
                 );
             }
             else if (member.Lag > FarBehind)
             {
                 checks.Add(
                     CheckLevel.Warn,
-                    $"{name} trails by {Words.Number(member.Lag)} entries",
-                    "its disk or its network is slower than the others', or it has just come back"
+                    $"{name} is {Words.Number(member.Lag)} entries behind the leader",
+                    "the node has a slower disk or network than the others, or is catching up after downtime"
                 );
             }
         }
@@ -125,7 +128,7 @@ internal static class ClusterChecks
         Checks checks,
         IReadOnlyList<(string Node, NodeReport Report)> reports,
         TimeSpan? backupAge,
-        string again = ""
+        string commandSuffix = ""
     )
     {
         foreach (
@@ -134,7 +137,7 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Fail,
-                $"{node} no longer applies writes, or has other data than the others",
+                $"{node} has stopped applying writes, or reports replica divergence",
                 report.Vitals.Trouble
             );
         }
@@ -152,9 +155,10 @@ internal static class ClusterChecks
             checks.Add(
                 CheckLevel.Warn,
                 $"{string.Join(", ", same)}: {same.Key}",
-                "clients that know only that address may write into either cluster. Stop the node there. If it was to "
-                    + "belong to the other members, delete its data directory and start it with one of them as its peer. "
-                    + "If the new cluster is right, remove the lost member from the old one"
+                "clients that use only that address may write to either cluster. Stop the node at that address. If "
+                    + "that node should be a member of the original cluster, delete its data directory and start it "
+                    + "with one of the members as its peer. If the new cluster is intended, remove the lost member "
+                    + "from the original cluster"
             );
         }
 
@@ -165,8 +169,9 @@ internal static class ClusterChecks
             checks.Add(
                 CheckLevel.Warn,
                 $"{node}: {report.Vitals.OtherCluster}",
-                "a node stays in the cluster of its data. If it is to join the other one, stop it, and start it with "
-                    + "another data directory. If it is right where it is, give it the addresses of its own cluster"
+                "a node always stays in the cluster that its data belongs to. To join the other cluster, restart "
+                    + "the node with a new data directory. To stay in the current cluster, configure the node with "
+                    + "that cluster's addresses"
             );
         }
 
@@ -176,12 +181,14 @@ internal static class ClusterChecks
             checks.Add(
                 CheckLevel.Fail,
                 isSingle
-                    ? $"single copy: {node} alone has the newest writes in full"
+                    ? $"single copy: only {node} has a full copy of the latest writes"
                     : string.Create(
                         CultureInfo.InvariantCulture,
-                        $"too few copies: {report.Vitals.FullCopies} nodes have the newest writes in full"
+                        $"too few copies: only {report.Vitals.FullCopies} nodes have a full copy of the latest writes"
                     ),
-                $"a witness has taken the place of a member that was gone. If {(isSingle ? node : "those nodes")} now fails, nobody can lead until it's back; if its disk is lost, so are these writes. Bring the missing member back, or add another",
+                $"a witness is standing in for an unavailable member. Without {(isSingle ? node : "those nodes")}, "
+                    + $"no leader can be elected, and losing {(isSingle ? "its disk" : "their disks")} would lose "
+                    + $"these writes. Bring the missing member back, or add a new one",
                 "graft help failures"
             );
         }
@@ -202,8 +209,9 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Warn,
-                $"nodes run different versions: {string.Join(", ", reports.Select(static each => $"{each.Node} {each.Report.Vitals.Version}"))}",
-                "fine while you update them one by one; finish the update"
+                "nodes run different versions: "
+                    + $"{string.Join(", ", reports.Select(static each => $"{each.Node} {each.Report.Vitals.Version}"))}",
+                "this is expected during a rolling upgrade; upgrade the remaining nodes"
             );
         }
 
@@ -216,7 +224,7 @@ internal static class ClusterChecks
             checks.Add(
                 CheckLevel.Warn,
                 $"{string.Join(", ", same)}: {same.Key}",
-                "fine while you update them one by one; writes go on",
+                "this is expected during a rolling upgrade; the cluster still accepts writes",
                 "graft help upgrade"
             );
         }
@@ -233,8 +241,9 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CertificateExpiry.Left(report.Vitals) > TimeSpan.Zero ? CheckLevel.Warn : CheckLevel.Fail,
-                $"the certificate of {node}, or its authority, {CertificateExpiry.Describe(report.Vitals)}",
-                "from then on nobody can connect to it. Put new files in the place of the old ones; no restart is needed",
+                $"the certificate of {node}, or its CA certificate, {CertificateExpiry.Describe(report.Vitals)}",
+                "connections to the node fail once the certificate has expired. Replace the certificate files; "
+                    + "no restart is needed",
                 "graft help security"
             );
         }
@@ -250,7 +259,7 @@ internal static class ClusterChecks
                     .. reports.Select(static each => new MemberHealth.Row(default, each.Report.Vitals)),
                 ]).BackupAge,
                 oldest,
-                again
+                commandSuffix
             );
         }
     }
@@ -269,10 +278,11 @@ internal static class ClusterChecks
         {
             checks.Add(
                 level,
-                $"{node} has {Words.Bytes(free)} of disk left",
+                $"{node} has only {Words.Bytes(free)} of free disk space",
                 level == CheckLevel.Fail
-                    ? "a node that runs out of space refuses writes until there is some: free or add some now"
-                    : "a snapshot and a restore each need as much again as the database has: free or add some"
+                    ? "a node that runs out of disk space rejects writes. Free up or add disk space now"
+                    : "a snapshot and a restore each need as much free space as the database uses. "
+                        + "Free up or add disk space"
             );
         }
 
@@ -280,7 +290,8 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Ok,
-                $"disks have room: {string.Join(", ", disks.Select(static disk => Words.Bytes(disk.Free)))} free"
+                "disk space is sufficient: "
+                    + $"{string.Join(", ", disks.Select(static disk => Words.Bytes(disk.Free)))} free"
             );
         }
 
@@ -290,24 +301,24 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Warn,
-                $"{node} has a slow disk: of 100 flushes one takes {Durations.Format(report.Vitals.FlushSlow!.Value)} or more",
-                "writes wait for it, and leaders are lost:",
+                $"{node} has a slow disk: fsync latency (p99) is {Durations.Format(report.Vitals.FlushSlow!.Value)}",
+                "a slow disk delays writes and can cause leader elections:",
                 "graft help slow"
             );
         }
     }
 
-    private static void AddBackup(Checks checks, TimeSpan? age, TimeSpan oldest, string again)
+    private static void AddBackup(Checks checks, TimeSpan? age, TimeSpan oldest, string commandSuffix)
     {
         bool isFresh = age <= oldest;
         checks.Add(
             isFresh ? CheckLevel.Ok : CheckLevel.Warn,
-            age is { } past ? $"last backup {Durations.Roughly(past)} ago" : "no node knows of a backup",
+            age is { } past ? $"last backup {Durations.Roughly(past)} ago" : "no node has a record of a backup",
             isFresh
                 ? ""
-                : $"make one. The last backup should be no older than {Durations.Roughly(oldest)}; "
-                    + "--backup-age sets another time",
-            isFresh ? "" : $"graft backup FILE{again}"
+                : $"make a backup. The last backup should be no older than {Durations.Roughly(oldest)}; "
+                    + "use --backup-age to change this limit",
+            isFresh ? "" : $"graft backup FILE{commandSuffix}"
         );
     }
 
@@ -319,7 +330,7 @@ internal static class ClusterChecks
                 CheckLevel.Warn,
                 $"the clock of {node} is {Durations.Roughly(only.ClockOffset.Duration())} "
                     + $"{(only.ClockOffset > TimeSpan.Zero ? "ahead of" : "behind")} this machine's",
-                "let chrony or ntpd set both: times in rows come from the node's clock"
+                "synchronize both clocks with chrony or ntpd: timestamps in rows come from the node's clock"
             );
         }
 
@@ -332,9 +343,12 @@ internal static class ClusterChecks
                 apart <= OffsetMax ? CheckLevel.Ok : CheckLevel.Warn,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"clocks are {(apart <= OffsetMax ? "within" : "apart by")} {Math.Ceiling(apart.TotalMilliseconds):N0} ms"
+                    $"clocks {(apart <= OffsetMax ? "agree within" : "differ by")} "
+                        + $"{Math.Ceiling(apart.TotalMilliseconds):N0} ms"
                 ),
-                apart <= OffsetMax ? "" : "let chrony or ntpd set them: times in rows come from the leader's clock"
+                apart <= OffsetMax
+                    ? ""
+                    : "synchronize the clocks with chrony or ntpd: timestamps in rows come from the leader's clock"
             );
         }
     }
@@ -345,8 +359,8 @@ internal static class ClusterChecks
         {
             checks.Add(
                 CheckLevel.Fail,
-                $"no node answers at {run.Seeds}",
-                "is a node running there? graft start prints its address when it's ready",
+                $"no node is responding at {run.Seeds}",
+                "check that a node is running at that address. graft start prints the address when the node is ready",
                 "graft start ADDRESS --data DIR"
             );
             return;
@@ -356,10 +370,13 @@ internal static class ClusterChecks
         bool isQuorumUp = health.Up >= health.Needed;
         checks.Add(
             CheckLevel.Fail,
-            $"nobody leads: {health.Up} of {Words.Count(health.Voters, "voter")} answer, and {health.Needed} are needed",
+            $"no leader: {health.Up} of {Words.Count(health.Voters, "voter")} reachable; "
+                + $"a quorum requires {health.Needed}",
             isQuorumUp
-                ? "they answer this machine, and don't reach each other: look at the network between them, and at their logs"
-                : "the others may run without this one, at other addresses or behind a broken network. Look on their machines, and start those that are down",
+                ? "the voters are reachable from this machine, but may be unable to reach each other. "
+                    + "Check their logs and the network between them"
+                : "the other voters may still be running, at other addresses or across a network partition. "
+                    + "Check their machines, and start any nodes that are down",
             isQuorumUp ? "" : "graft help no-quorum"
         );
         foreach (LeaderlessView.Row row in view.Members)
@@ -367,8 +384,9 @@ internal static class ClusterChecks
             checks.Add(
                 row.Answer is null ? CheckLevel.Warn : CheckLevel.Ok,
                 row.Answer is { } answer
-                    ? $"{row.DisplayName} answers, and has applied all up to index {Words.Number(answer.Applied.Value)}"
-                    : $"{row.DisplayName} doesn't answer"
+                    ? $"{row.DisplayName} is responding, and has applied the log up to index "
+                        + $"{Words.Number(answer.Applied.Value)}"
+                    : $"{row.DisplayName} is not responding"
             );
         }
     }
@@ -385,7 +403,7 @@ internal static class ClusterChecks
         [
             .. view.Members.Where(member => ClusterHealth.IsUp(view, member) && member.Address.Length > 0),
         ];
-        Task<NodeReport>[] asked =
+        Task<NodeReport>[] queries =
         [
             .. up.Select(member =>
                 NodeReport.QueryAsync(
@@ -403,14 +421,14 @@ internal static class ClusterChecks
         {
             try
             {
-                reports.Add((NodeNames.Name(up[i]), await asked[i]));
+                reports.Add((NodeNames.Name(up[i]), await queries[i]));
             }
             catch (FailureException failed)
             {
                 checks.Add(
                     CheckLevel.Warn,
-                    $"{NodeNames.Name(up[i])} doesn't say how it is",
-                    failed.Failure.Facts is [var why, ..] ? why : failed.Failure.Message
+                    $"failed to get a health report from {NodeNames.Name(up[i])}",
+                    failed.Failure.Facts is [var reason, ..] ? reason : failed.Failure.Message
                 );
             }
         }

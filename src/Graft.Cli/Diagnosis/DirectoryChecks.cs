@@ -15,7 +15,7 @@ internal static class DirectoryChecks
         checks.Add(
             identity.Identity == "sound" ? CheckLevel.Ok : CheckLevel.Fail,
             identity.Node is { } node
-                ? $"{directory} is {node}'s, of cluster {identity.Cluster}"
+                ? $"{directory} belongs to node {node} of cluster {identity.Cluster}"
                 : $"{directory}: identity {identity.Identity}",
             identity.Identity == "sound" ? "" : identity.Identity
         );
@@ -26,7 +26,8 @@ internal static class DirectoryChecks
                 LogState.Torn => CheckLevel.Warn,
                 _ => CheckLevel.Fail,
             },
-            $"its log is {verdict.State.ToString().ToLowerInvariant()}: {Words.Count(verdict.Records, "record")}, {Words.Bytes(verdict.Bytes)}",
+            $"the log is {verdict.State.ToString().ToLowerInvariant()}: "
+                + $"{Words.Count(verdict.Records, "record")}, {Words.Bytes(verdict.Bytes)}",
             verdict.Explanation,
             verdict.State == LogState.Damaged ? $"graft log verify {directory}" : ""
         );
@@ -46,7 +47,7 @@ internal static class DirectoryChecks
             checks.Add(
                 isLow ? CheckLevel.Fail : CheckLevel.Ok,
                 $"{Words.Bytes(drive.AvailableFreeSpace)} free on {drive.RootDirectory.FullName}",
-                isLow ? "a node that runs out of space refuses writes until there is some" : ""
+                isLow ? "a node that runs out of disk space rejects writes until space is freed" : ""
             );
             if (
                 Array.Exists(NetworkFormats, format =>
@@ -56,8 +57,8 @@ internal static class DirectoryChecks
             {
                 checks.Add(
                     CheckLevel.Warn,
-                    $"{directory} lies on a network file system ({drive.DriveFormat})",
-                    "locks and flushes may not be reliable there; use a local disk"
+                    $"{directory} is on a network file system ({drive.DriveFormat})",
+                    "file locks and fsync may be unreliable on network file systems; use a local disk"
                 );
             }
         }
@@ -67,7 +68,12 @@ internal static class DirectoryChecks
             && (File.GetUnixFileMode(path) & (UnixFileMode.OtherRead | UnixFileMode.GroupRead)) != 0
         )
         {
-            checks.Add(CheckLevel.Warn, $"others on this machine can list {directory}", "", $"chmod 700 {directory}");
+            checks.Add(
+                CheckLevel.Warn,
+                $"other users on this machine can list {directory}",
+                "",
+                $"chmod 700 {directory}"
+            );
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Graft.Cli;
 
 /// <summary>Finds orphaned rows, and foreign keys that reference a table that doesn't exist.</summary>
 /// <param name="checks">Receives the findings.</param>
-/// <param name="query">Runs a statement for at most the given time, and returns its rows or its error.</param>
+/// <param name="query">Runs a statement with a time limit, and returns the rows or the error.</param>
 /// <param name="time">The clock for the time limit.</param>
 /// <param name="again">The options that suggested commands end with (<see cref="SeedList.CommandSuffix"/>).</param>
 internal sealed class ForeignKeyChecks(
@@ -31,7 +31,8 @@ internal sealed class ForeignKeyChecks(
 
     private const string Orphans = "SELECT parent, count(*) FROM pragma_foreign_key_check(?) GROUP BY 1 ORDER BY 1";
 
-    // Reading the schema is cheap, so a small limit for the rows doesn't apply to it.
+    // Reading the schema is cheap, so the schema query has a separate timeout that a small limit for the row scan
+    // doesn't shorten.
     private static readonly TimeSpan SchemaTime = TimeSpan.FromSeconds(5);
 
     /// <summary>Checks the database of a cluster whose state machine is SQLite.</summary>
@@ -68,7 +69,7 @@ internal sealed class ForeignKeyChecks(
     }
 
     /// <summary>Adds the findings. A database without foreign keys has none.</summary>
-    /// <param name="limit">How long the rows of all tables together may be scanned.</param>
+    /// <param name="limit">The total time limit for scanning the rows of all tables.</param>
     internal async Task AddAsync(TimeSpan limit)
     {
         SqlResult listed = await query(new SqlStatement(References), SchemaTime);
@@ -156,9 +157,11 @@ internal sealed class ForeignKeyChecks(
         }
     }
 
-    private static string MessageOf(SqlResult result) => (result as SqlFailure)?.Message ?? "the query had no result";
+    private static string MessageOf(SqlResult result) =>
+        (result as SqlFailure)?.Message ?? "the query returned no result";
 
-    // Returns whether there are any. Rows that reference a missing table are covered by the finding for that table.
+    // Returns whether the table has orphaned rows. Rows that reference a missing table are covered by the finding for
+    // that table.
     private bool AddOrphans(IGrouping<string, string> table, SqlRows orphans)
     {
         bool found = false;

@@ -3,7 +3,7 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Checks that the <c>graft run</c> application is running, and reports anything it writes that isn't replicated.
+/// Checks that the <c>graft run</c> application is running, and reports application writes that are not replicated.
 /// </summary>
 internal static class ProgramChecks
 {
@@ -23,11 +23,11 @@ internal static class ProgramChecks
         string program = with[0].Vitals.Program;
         if (Array.Find(with, static each => each.Vitals.IsProgramUp == true) is { Node: { } place })
         {
-            checks.Add(CheckLevel.Ok, $"{program} runs on {place}");
+            checks.Add(CheckLevel.Ok, $"{program} is running on {place}");
         }
         else
         {
-            checks.Add(CheckLevel.Fail, $"{program} runs on no machine");
+            checks.Add(CheckLevel.Fail, $"{program} is not running on any node");
         }
 
         foreach ((string node, NodeVitals vitals) in with)
@@ -47,7 +47,7 @@ internal static class ProgramChecks
             checks.Add(
                 CheckLevel.Warn,
                 $"{string.Join(", ", without)} can't run {program}",
-                "if it leads, the program runs nowhere. Start it by graft run, as the others"
+                "the application doesn't run while such a node is the leader. Start all nodes with graft run"
             );
         }
     }

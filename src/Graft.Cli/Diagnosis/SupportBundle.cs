@@ -90,10 +90,13 @@ internal sealed class SupportBundle(Redactor redactor)
         );
         string[] lines =
         [
-            $"node      {identity.Node} of cluster {identity.Cluster}, identity {identity.Identity}, started {identity.Incarnation} times, last held by {identity.Holder}",
-            $"log       {verdict.State.ToString().ToLowerInvariant()}: {Words.Count(verdict.Records, "record")} in {Words.Count(verdict.Segments, "segment")}, {Words.Bytes(verdict.Bytes)}",
+            $"node      {identity.Node} of cluster {identity.Cluster}, identity {identity.Identity}, started "
+                + $"{identity.Incarnation} times, last held by {identity.Holder}",
+            $"log       {verdict.State.ToString().ToLowerInvariant()}: {Words.Count(verdict.Records, "record")} in "
+                + $"{Words.Count(verdict.Segments, "segment")}, {Words.Bytes(verdict.Bytes)}",
             .. verdict.Groups.Select(static group =>
-                $"entries   {group.Start.At.Index.Value + 1} - {group.Last.Index.Value}, the last of term {group.Last.Term.Value}; {group.HardState}"
+                $"entries   {group.Start.At.Index.Value + 1} - {group.Last.Index.Value}, last term "
+                + $"{group.Last.Term.Value}; {group.HardState}"
             ),
             verdict.Explanation,
             .. verdict.Notes,
@@ -131,8 +134,8 @@ internal sealed class SupportBundle(Redactor redactor)
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         bound.CancelAfter(run.Timeout);
         using var http = new NodeHttp(run, [node]);
-        using HttpResponseMessage answer = await http.SendAsync(HttpMethod.Get, path, null, bound.Token);
-        return await answer.Content.ReadAsStringAsync(bound.Token);
+        using HttpResponseMessage response = await http.SendAsync(HttpMethod.Get, path, null, bound.Token);
+        return await response.Content.ReadAsStringAsync(bound.Token);
     }
 
     // SQLite error messages can quote users' statements.

@@ -3,10 +3,11 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Checks whether a cluster can be upgraded to this command's release, and explains until when it can be rolled back.
+/// Checks whether a cluster can be upgraded to this command's release, and explains how long a rollback remains
+/// possible.
 /// </summary>
 /// <remarks>
-/// Wire compatibility is already established at this point: the command uses the same wire format as nodes of its
+/// Wire compatibility is already established at this point: the command uses the same wire format as nodes of the new
 /// release, and has received responses.
 /// </remarks>
 internal static class UpgradeCheck
@@ -15,7 +16,7 @@ internal static class UpgradeCheck
 
     /// <param name="checks">Contains the earlier results, and receives the new one.</param>
     /// <param name="view">The members.</param>
-    /// <param name="versions">Each node's version, or an empty string if the node doesn't report it.</param>
+    /// <param name="versions">Each node's version, or an empty string for a node that reports none.</param>
     /// <param name="offered">This command's version.</param>
     internal static void Add(Checks checks, MembersView view, IReadOnlyList<string> versions, string offered)
     {
@@ -30,8 +31,9 @@ internal static class UpgradeCheck
         {
             checks.Add(
                 CheckLevel.Warn,
-                $"don't restart a node with graft {offered} yet",
-                "while one restarts, the others have to be a majority, and well: first do what is said above",
+                $"don't upgrade any node to graft {offered} yet",
+                "while one node restarts, the others must be healthy and form a quorum. "
+                    + "Resolve the findings above first",
                 Help
             );
             return;
@@ -41,10 +43,10 @@ internal static class UpgradeCheck
         checks.Add(
             CheckLevel.Ok,
             done == 0
-                ? $"the cluster can go over to graft {offered}, one node after the other"
-                : $"the cluster can go on to graft {offered}: {done} of {versions.Count} nodes run it",
-            $"until the last node runs it, you can go back: install graft {before} again. After that only a backup "
-                + "leads back, so make one now",
+                ? $"the cluster is ready for a rolling upgrade to graft {offered}, one node at a time"
+                : $"the upgrade to graft {offered} can continue: {done} of {versions.Count} nodes upgraded",
+            $"until the last node is upgraded, you can roll back by reinstalling graft {before}. "
+                + "After that, the only way to roll back is to restore a backup, so make one now",
             Help
         );
     }

@@ -7,7 +7,7 @@ internal static class ExceptionText
     /// Returns the message without the trailing period and the parameter names that
     /// <see cref="ArgumentException.Message"/> appends.
     /// </summary>
-    /// <param name="exception">The exception. Its message may quote those of its inner exceptions.</param>
+    /// <param name="exception">The exception, whose message may quote the messages of inner exceptions.</param>
     internal static string Of(Exception exception)
     {
         string message = exception.Message;

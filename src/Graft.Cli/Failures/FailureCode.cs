@@ -27,7 +27,7 @@ internal enum FailureCode
     /// <summary>A check ran and found problems.</summary>
     Findings = 8,
 
-    /// <summary>The request was sent but not confirmed, so it may or may not be applied.</summary>
+    /// <summary>The request was sent but not acknowledged, and may or may not be applied.</summary>
     UnknownOutcome = 9,
 
     /// <summary>The versions are incompatible.</summary>

@@ -112,8 +112,8 @@ internal static class FailureText
         outcome switch
         {
             Outcome.NotApplied => "NOT applied",
-            Outcome.Partial => "PARTIAL - the statements without an error took effect",
-            Outcome.Unknown => "UNKNOWN - it may have been applied, or may be later",
+            Outcome.Partial => "PARTIAL - the statements without an error were applied",
+            Outcome.Unknown => "UNKNOWN - the request may have been applied, or may still be",
             _ => null,
         };
 }

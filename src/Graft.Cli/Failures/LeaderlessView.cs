@@ -20,9 +20,9 @@ internal sealed record LeaderlessView(GroupInfo Seen, ImmutableArray<LeaderlessV
         Seen.Leader is not null || Members.Any(static row => row.Answer is { Leader: not null });
 
     /// <param name="Member">The member.</param>
-    /// <param name="Name">The member's name, or empty if it has none.</param>
+    /// <param name="Name">The member's name, or empty for an unnamed member.</param>
     /// <param name="Address">The member's address, or empty if unknown.</param>
-    /// <param name="Answer">The member's response, or null if it did not respond.</param>
+    /// <param name="Answer">The member's response, or null if there was none.</param>
     internal sealed record Row(Member Member, string Name, string Address, GroupInfo? Answer)
     {
         /// <summary>The name and address, as far as they are known.</summary>

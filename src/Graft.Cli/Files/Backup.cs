@@ -6,24 +6,22 @@ namespace Graft.Cli;
 
 /// <summary>A downloaded and verified backup of a cluster's database.</summary>
 /// <param name="Database">The backup file.</param>
-/// <param name="Node">The node that served it.</param>
+/// <param name="Node">The node that served the backup.</param>
 /// <param name="Index">The backup contains every write up to this log index.</param>
 /// <param name="Hash">The SHA-256 of the file.</param>
 internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong Index, string Hash)
 {
-    // A node copies its whole database, at disk speed, before it sends the first byte.
+    // A node copies the whole database, at disk speed, before sending the first byte.
     private static readonly TimeSpan CopyMax = TimeSpan.FromHours(1);
     private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>
-    /// Downloads a backup. The file appears at the path only once it is complete, durable and verified.
-    /// </summary>
+    /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
     /// <param name="path">The destination file.</param>
     /// <param name="replaces">Whether an existing file may be overwritten.</param>
     /// <param name="isStale">
-    /// Whether to accept a node's local state without confirming that it is current. This works without a quorum.
+    /// Whether to accept a node's local state, which may be out of date. This works without a quorum.
     /// </param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="name">The database to back up, for a <c>graft run</c> application.</param>
@@ -51,7 +49,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, $"'{path}' can't be written")
+                new Failure(FailureCode.Error, $"can't write '{path}'")
                 {
                     Facts = [failed.Message.Replace(partial, path, StringComparison.Ordinal).TrimEnd('.')],
                 }
@@ -72,18 +70,18 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     internal static void ThrowIfExists(
         string path,
         bool replaces,
-        string advice = "--force replaces it, when the new one is complete"
+        string advice = "use --force to overwrite it; the file is replaced only when the new one is complete"
     )
     {
         if (Directory.Exists(path))
         {
-            throw Failure.Usage($"'{path}' is a directory; name a file");
+            throw Failure.Usage($"'{path}' is a directory; specify a file");
         }
 
         if (!replaces && File.Exists(path))
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"the file '{path}' exists already") { Facts = [advice] }
+                new Failure(FailureCode.Refused, $"the file '{path}' already exists") { Facts = [advice] }
             );
         }
     }
@@ -137,27 +135,27 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         CancellationToken cancellation
     )
     {
-        using var standstill = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        standstill.CancelAfter(CopyMax);
-        HttpResponseMessage answer;
+        using var stallTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        stallTimeout.CancelAfter(CopyMax);
+        HttpResponseMessage response;
         await using (WaitNotice.Begin(run, "waiting for the node to copy its database"))
         {
-            answer = await http.SendAsync(HttpMethod.Get, address, null, standstill.Token);
+            response = await http.SendAsync(HttpMethod.Get, address, null, stallTimeout.Token);
         }
 
-        using (answer)
-        using (TransferBar bar = TransferBar.OfBytes(run, "receiving", answer.Content.Headers.ContentLength))
+        using (response)
+        using (TransferBar bar = TransferBar.OfBytes(run, "receiving", response.Content.Headers.ContentLength))
         using (var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256))
         {
-            // The file contains all of the cluster's data, so only its owner may read it.
+            // The file contains all of the cluster's data, so restrict access to the owner.
             await using FileStream file = NewFile.CreatePrivate(path);
-            await using Stream body = await answer.Content.ReadAsStreamAsync(standstill.Token);
+            await using Stream body = await response.Content.ReadAsStreamAsync(stallTimeout.Token);
             byte[] buffer = new byte[1 << 20];
             long done = 0;
             while (true)
             {
-                standstill.CancelAfter(StallTimeout);
-                int count = await ReadAsync(http, body, buffer, standstill.Token, cancellation);
+                stallTimeout.CancelAfter(StallTimeout);
+                int count = await ReadAsync(http, body, buffer, stallTimeout.Token, cancellation);
                 if (count == 0)
                 {
                     break;
@@ -178,13 +176,13 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         NodeHttp http,
         Stream body,
         byte[] buffer,
-        CancellationToken standstill,
+        CancellationToken stallTimeout,
         CancellationToken cancellation
     )
     {
         try
         {
-            return await body.ReadAsync(buffer, standstill);
+            return await body.ReadAsync(buffer, stallTimeout);
         }
         catch (Exception broken) when (broken is IOException or HttpRequestException)
         {
@@ -197,7 +195,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                     ? new Failure(FailureCode.Interrupted, "interrupted; nothing was written")
                     : new Failure(
                         FailureCode.Unreachable,
-                        $"{http.Node} has sent nothing for {Durations.Format(StallTimeout)}"
+                        $"the download timed out: no data from {http.Node} for {Durations.Format(StallTimeout)}"
                     )
                     {
                         IsRetryable = true,

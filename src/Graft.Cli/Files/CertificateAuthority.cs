@@ -15,7 +15,7 @@ internal static class CertificateAuthority
     // Backdate certificates to allow for slow clocks.
     private static DateTimeOffset From(TimeProvider time) => time.GetUtcNow().AddHours(-1);
 
-    /// <summary>Creates a certificate authority, and returns its certificate and key in PEM format.</summary>
+    /// <summary>Creates a certificate authority, and returns the CA certificate and key in PEM format.</summary>
     internal static (string Certificate, string Key) Create(TimeProvider time)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -36,7 +36,7 @@ internal static class CertificateAuthority
         return (authority.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }
 
-    /// <summary>Issues a node certificate, and returns it with its key in PEM format.</summary>
+    /// <summary>Issues a node certificate, and returns the certificate and key in PEM format.</summary>
     /// <param name="authority">The CA certificate.</param>
     /// <param name="authorityKey">The CA's private key.</param>
     /// <param name="hosts">The host names and addresses that nodes and clients use to reach the node.</param>

@@ -8,50 +8,55 @@ namespace Graft.Cli;
 /// </summary>
 internal static class DatabaseUpload
 {
-    /// <returns>The log index of the load, or 0 if the node doesn't report it.</returns>
+    /// <returns>The log index of the load, or 0 if the node reports none.</returns>
     /// <exception cref="FailureException">The cluster rejected the file, or the outcome is unknown.</exception>
     internal static async Task<ulong> SendAsync(
         Invocation run,
         Connection connection,
         string path,
-        string what,
+        string description,
         CancellationToken cancellation
     )
     {
         using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellation));
-        using HttpResponseMessage answer = await SendAsync(run, http, path, cancellation);
-        string said;
+        using HttpResponseMessage response = await SendAsync(run, http, path, cancellation);
+        string body;
         try
         {
-            said = await answer.Content.ReadAsStringAsync(cancellation);
+            body = await response.Content.ReadAsStringAsync(cancellation);
         }
         catch (Exception broken) when (broken is IOException or HttpRequestException)
         {
             throw new FailureException(http.Broken(broken, Outcome.Unknown));
         }
 
-        using JsonDocument document = JsonDocument.Parse(said);
-        return ErrorIn(document.RootElement) is { } error ? throw new FailureException(Refused(what, error))
-            : answer.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
+        using JsonDocument document = JsonDocument.Parse(body);
+        return ErrorIn(document.RootElement) is { } error ? throw new FailureException(Refused(description, error))
+            : response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
                 ? ulong.Parse(values.First(), CultureInfo.InvariantCulture)
             : 0;
     }
 
     /// <summary>Creates the failure for a rejected file.</summary>
-    internal static Failure Refused(string what, string why) =>
-        new(FailureCode.Refused, $"the cluster refused {what}") { Facts = [why], Outcome = Outcome.NotApplied };
+    internal static Failure Refused(string description, string reason) =>
+        new(FailureCode.Refused, $"the cluster rejected {description}")
+        {
+            Facts = [reason],
+            Outcome = Outcome.NotApplied,
+        };
 
-    // A database load has a top-level error. A SQL script has the error in the result of its last statement.
-    private static string? ErrorIn(JsonElement answer) =>
-        answer.TryGetProperty("error", out JsonElement error) ? error.ToString()
-        : answer.TryGetProperty("results", out JsonElement results) && results.ValueKind == JsonValueKind.Array
+    // A failed database load has a top-level error. For a SQL script, the error is in the result of the last statement.
+    private static string? ErrorIn(JsonElement response) =>
+        response.TryGetProperty("error", out JsonElement error) ? error.ToString()
+        : response.TryGetProperty("results", out JsonElement results) && results.ValueKind == JsonValueKind.Array
             ? results
                 .EnumerateArray()
                 .Select(static result => result.TryGetProperty("error", out JsonElement own) ? own.ToString() : null)
                 .FirstOrDefault(static own => own is not null)
         : null;
 
-    // The slowest part starts after the upload: the log replicates the file to the other nodes, which verify it.
+    // The slowest phase starts after the upload: the file is replicated through the log and verified by the other
+    // nodes.
     private static async Task<HttpResponseMessage> SendAsync(
         Invocation run,
         NodeHttp http,
@@ -71,7 +76,7 @@ internal static class DatabaseUpload
                 sent.TrySetResult();
             }
         });
-        Task<HttpResponseMessage> answer = http.SendAsync(
+        Task<HttpResponseMessage> response = http.SendAsync(
             HttpMethod.Post,
             "db/load",
             content,
@@ -80,16 +85,16 @@ internal static class DatabaseUpload
         );
         using (bar)
         {
-            await Task.WhenAny(answer, sent.Task);
+            await Task.WhenAny(response, sent.Task);
         }
 
         await UploadProgress.FollowAsync(
             run,
             () => UploadProgress.QueryAsync(http, cancellation),
             length,
-            answer,
+            response,
             cancellation
         );
-        return await answer;
+        return await response;
     }
 }

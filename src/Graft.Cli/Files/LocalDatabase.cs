@@ -35,7 +35,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             if (!isToBeLoaded && file.FindFault() is { } fault)
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Refused, $"the database '{path}' is damaged") { Facts = [fault] }
+                    new Failure(FailureCode.Refused, $"the database '{path}' is corrupt") { Facts = [fault] }
                 );
             }
 
@@ -52,7 +52,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         catch (DatabaseFileException unreadable)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"'{path}' can't be read as a database")
+                new Failure(FailureCode.Refused, $"can't read '{path}' as a SQLite database")
                 {
                     Facts = [unreadable.Message],
                 }

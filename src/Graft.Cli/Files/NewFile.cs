@@ -2,19 +2,19 @@ namespace Graft.Cli;
 
 /// <summary>Creates files atomically.</summary>
 /// <remarks>
-/// In a shared directory, another user may have placed a symbolic link or a file of their own at the target path. So
-/// this process creates a new file with an unpredictable name and then renames it. A rename replaces a link rather than
-/// following it.
+/// In a shared directory, another user may have placed a symbolic link or a file of their own at the target path. The
+/// content is therefore written to a new file with an unpredictable name, which is then renamed. A rename replaces a
+/// link rather than following it.
 /// </remarks>
 internal static class NewFile
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode Everybody = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode WorldReadable = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <summary>Replaces a file's content, creating the file and its directory if needed.</summary>
+    /// <summary>Replaces a file's content, creating the file and the parent directory if needed.</summary>
     /// <param name="path">The file.</param>
     /// <param name="text">The new content.</param>
-    /// <param name="isSecret">Whether to make the file readable only by its owner.</param>
+    /// <param name="isSecret">Whether to make the file readable only by the owner.</param>
     /// <param name="followsLink">
     /// Whether to keep an existing symbolic link and replace its target. Users often link their configuration files.
     /// </param>
@@ -31,7 +31,7 @@ internal static class NewFile
             UnixFileMode mode =
                 isSecret ? OwnerOnly
                 : !OperatingSystem.IsWindows() && followsLink && File.Exists(target) ? File.GetUnixFileMode(target)
-                : Everybody;
+                : WorldReadable;
             await using (var writer = new StreamWriter(partial, Options(mode)))
             {
                 await writer.WriteAsync(text);
@@ -48,7 +48,7 @@ internal static class NewFile
             }
 
             throw new FailureException(
-                new Failure(FailureCode.Error, $"'{path}' can't be written")
+                new Failure(FailureCode.Error, $"can't write '{path}'")
                 {
                     Facts = [failed.Message.Replace(partial, target, StringComparison.Ordinal).TrimEnd('.')],
                 }
@@ -57,7 +57,7 @@ internal static class NewFile
     }
 
     /// <summary>
-    /// Restricts a file to its owner. Copying a file to this machine usually leaves it world-readable.
+    /// Makes a file accessible only to the owner. Files copied to this machine are usually world-readable.
     /// </summary>
     /// <returns>Whether other users had access to the file.</returns>
     /// <exception cref="FailureException">The file belongs to another user.</exception>
@@ -76,7 +76,10 @@ internal static class NewFile
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"other users can read {path}, and you may not change that")
+                new Failure(
+                    FailureCode.Refused,
+                    $"{path} is readable by other users, and its permissions can't be changed"
+                )
                 {
                     Facts = [failed.Message.TrimEnd('.')],
                     Outcome = Outcome.NotApplied,
@@ -85,10 +88,10 @@ internal static class NewFile
         }
     }
 
-    /// <summary>Returns an unpredictable path next to a file, for the temporary file that will replace it.</summary>
+    /// <summary>Returns an unpredictable path next to the target file, for a temporary file to rename later.</summary>
     internal static string PartialOf(string path) => $"{path}.{Path.GetRandomFileName()}.partial";
 
-    /// <summary>Creates a file that only its owner can read.</summary>
+    /// <summary>Creates a file that only the owner can read.</summary>
     /// <param name="path">A path from <see cref="PartialOf"/>.</param>
     internal static FileStream CreatePrivate(string path) => new(path, Options(OwnerOnly));
 

@@ -19,7 +19,7 @@ internal sealed class ScratchDirectory : IDisposable
         {
             if (!Directory.Exists(Path.GetDirectoryName(_path)))
             {
-                throw new DirectoryNotFoundException($"there is no directory {Path.GetDirectoryName(_path)}");
+                throw new DirectoryNotFoundException($"the directory {Path.GetDirectoryName(_path)} does not exist");
             }
 
             _ = OperatingSystem.IsWindows()
@@ -29,7 +29,7 @@ internal sealed class ScratchDirectory : IDisposable
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, $"'{file}' can't be written") { Facts = [failed.Message.TrimEnd('.')] }
+                new Failure(FailureCode.Error, $"can't write '{file}'") { Facts = [failed.Message.TrimEnd('.')] }
             );
         }
     }

@@ -12,7 +12,7 @@ internal sealed class SqlInput
 
     private readonly Argument<string?> _sql = new("sql")
     {
-        Description = "The SQL; - reads it from the standard input",
+        Description = "The SQL to run, or - to read it from standard input",
         Arity = ArgumentArity.ZeroOrOne,
     };
     private readonly Option<string?> _file = new("--file", "-f")
@@ -24,7 +24,8 @@ internal sealed class SqlInput
     private readonly Option<string[]> _parameters = new("--param", "-p")
     {
         Description =
-            "A value for :name, @name or $name in the SQL: a number, NULL, x'beef' or text. In single quotes it's always text; may be repeated",
+            "Bind a value to :name, @name or $name in the SQL: a number, NULL, x'beef' or text. "
+            + "A value in single quotes is always text. May be repeated",
         HelpName = "name=value",
     };
 
@@ -42,7 +43,7 @@ internal sealed class SqlInput
         if (sql is null == file is null)
         {
             throw Failure.Usage(
-                "expected SQL as one argument, '-' for the input, or -f FILE",
+                "expected SQL from exactly one source: an argument, '-' for standard input, or -f FILE",
                 $"graft {run.Typed.CommandResult.Command.Name} \"SELECT 1\""
             );
         }
@@ -58,7 +59,7 @@ internal sealed class SqlInput
         else if (ParseFailure.LooksLikeFlag(sql!))
         {
             throw Failure.Usage(
-                $"'{sql}' is no flag of graft {run.Typed.CommandResult.Command.Name}",
+                $"unknown flag '{sql}' for graft {run.Typed.CommandResult.Command.Name}",
                 $"graft help {run.Typed.CommandResult.Command.Name}"
             );
         }
@@ -76,7 +77,7 @@ internal sealed class SqlInput
             : throw Failure.Usage($"-p: expected name=value, found '{text}'");
     }
 
-    /// <summary>Parses a parameter value as a SQL literal if it is one, and otherwise as text.</summary>
+    /// <summary>Parses a parameter value as a SQL literal if possible, and otherwise as text.</summary>
     internal static SqlValue ReadValue(string text)
     {
         if (text.Equals("NULL", StringComparison.OrdinalIgnoreCase))
@@ -108,8 +109,8 @@ internal sealed class SqlInput
         return SqlValue.FromText(text);
     }
 
-    /// <summary>Reads a text file, detecting whether it is UTF-8, UTF-16 or Windows-1252.</summary>
-    /// <exception cref="FailureException">The file doesn't exist, or its encoding can't be determined.</exception>
+    /// <summary>Reads a text file, detecting the encoding: UTF-8, UTF-16 or Windows-1252.</summary>
+    /// <exception cref="FailureException">The file doesn't exist, or the encoding can't be determined.</exception>
     internal static async Task<string> ReadFileAsync(string path, CancellationToken cancellation)
     {
         using TextSource source = TextSource.Open(path);

@@ -23,25 +23,28 @@ internal sealed class TextSource : IDisposable
     private TextSource(string path, FileStream file, ScratchDirectory? scratch, string? encoding, bool takesEncoding)
     {
         (Path, _file, _scratch, _length) = (path, file, scratch, file.Length);
-        if (DetectNonText(path, HeadOf(file), isNamed: encoding is not null) is { } foreign)
+        if (DetectNonText(path, HeadOf(file), isNamed: encoding is not null) is { } notText)
         {
             Dispose();
-            throw foreign;
+            throw notText;
         }
 
         try
         {
             _encoding = encoding is null
-                ? TextEncoding.Find(Content(), takesEncoding ? "--encoding says which it is" : "save it as UTF-8")
+                ? TextEncoding.Find(
+                    Content(),
+                    takesEncoding ? "specify the encoding with --encoding" : "save the file as UTF-8"
+                )
                 : Named(encoding);
         }
-        catch (FormatException wrong)
+        catch (FormatException exception)
         {
             Dispose();
             string name = ShellWord.Of(path);
             throw Unreadable(
                 path,
-                wrong.Message,
+                exception.Message,
                 takesEncoding
                     ? $"graft import {name} --encoding windows-1252 --dry-run"
                     : $"iconv -f windows-1252 -t utf-8 {name}"
@@ -49,14 +52,14 @@ internal sealed class TextSource : IDisposable
         }
     }
 
-    /// <summary>The path as the user entered it.</summary>
+    /// <summary>The path as entered by the user.</summary>
     internal string Path { get; }
 
     /// <summary>The name of the text encoding.</summary>
     internal string EncodingName => _encoding.Name;
 
     /// <param name="path">A file, a pipe, or <see cref="Input"/>.</param>
-    /// <param name="encoding">The encoding specified by the user, or null to detect it.</param>
+    /// <param name="encoding">The encoding specified by the user, or null for automatic detection.</param>
     /// <param name="input">Opens the stream for <see cref="Input"/>. If null, that name has no special meaning.</param>
     /// <param name="takesEncoding">Whether the command has an <c>--encoding</c> flag that hints can refer to.</param>
     /// <exception cref="FailureException">The input doesn't exist or can't be read.</exception>
@@ -71,7 +74,9 @@ internal sealed class TextSource : IDisposable
         if (!isInput && !File.Exists(path))
         {
             throw Failure.Usage(
-                Directory.Exists(path) ? $"'{path}' is a directory; name a file" : $"there is no file '{path}'"
+                Directory.Exists(path)
+                    ? $"'{path}' is a directory; specify a file"
+                    : $"the file '{path}' does not exist"
             );
         }
 
@@ -91,8 +96,8 @@ internal sealed class TextSource : IDisposable
                 }
             }
 
-            using Stream once = input!();
-            return Copy(path, once, encoding, takesEncoding);
+            using Stream stream = input!();
+            return Copy(path, stream, encoding, takesEncoding);
         }
         catch (Exception failed) when (failed is IOException or InvalidDataException or UnauthorizedAccessException)
         {
@@ -127,10 +132,12 @@ internal sealed class TextSource : IDisposable
         );
 
     /// <summary>Converts a read error to a command failure.</summary>
-    internal FailureException Unreadable(Exception wrong) =>
+    internal FailureException Unreadable(Exception exception) =>
         Unreadable(
             Path,
-            wrong is DecoderFallbackException ? $"it isn't {_encoding.Name}: {wrong.Message}" : wrong.Message
+            exception is DecoderFallbackException
+                ? $"the file is not valid {_encoding.Name}: {exception.Message}"
+                : exception.Message
         );
 
     public void Dispose()
@@ -151,12 +158,12 @@ internal sealed class TextSource : IDisposable
         }
     }
 
-    private static TextSource Copy(string path, Stream once, string? encoding, bool takesEncoding)
+    private static TextSource Copy(string path, Stream stream, string? encoding, bool takesEncoding)
     {
         var scratch = new ScratchDirectory();
         try
         {
-            FileStream copy = Write(scratch.PathOf("input"), once);
+            FileStream copy = Write(scratch.PathOf("input"), stream);
             if (FileTypeSniffer.IsGzip(HeadOf(copy)))
             {
                 using Stream unpacked = FileTypeSniffer.Open(copy);
@@ -188,7 +195,7 @@ internal sealed class TextSource : IDisposable
         }
     }
 
-    // Leaves the file positioned at its start.
+    // Rewinds the file afterwards.
     private static byte[] HeadOf(FileStream file)
     {
         byte[] head = new byte[FileTypeSniffer.HeaderBytes];
@@ -198,21 +205,21 @@ internal sealed class TextSource : IDisposable
         return head[..count];
     }
 
-    // A user who specifies an encoding knows that the file is text, so check less of it. Valid characters differ
-    // between encodings.
+    // If the user specified an encoding, check only the signature in the first 16 bytes. The user knows that the file
+    // is text, and which bytes are valid depends on the encoding.
     private static FailureException? DetectNonText(string path, byte[] head, bool isNamed) =>
         FileTypeSniffer.IsDatabase(head)
             ? Failure.Usage(
-                $"'{path}' is a whole database, which takes the place of all data",
+                $"'{path}' is a SQLite database, not text; use graft restore, which replaces all existing data",
                 $"graft restore {ShellWord.Of(path)} --dry-run"
             )
-        : FileTypeSniffer.Describe(isNamed ? head.AsSpan(0, Math.Min(head.Length, 16)) : head) is { } what
-            ? Failure.Usage($"'{path}' is {what}")
+        : FileTypeSniffer.Describe(isNamed ? head.AsSpan(0, Math.Min(head.Length, 16)) : head) is { } description
+            ? Failure.Usage($"'{path}' is {description}")
         : null;
 
     private static FailureException Unreadable(string path, string reason, params string[] hints) =>
         new(
-            new Failure(FailureCode.Usage, $"'{path}' can't be read to its end")
+            new Failure(FailureCode.Usage, $"failed to read '{path}'")
             {
                 Facts = [reason],
                 Outcome = Outcome.NotApplied,
@@ -247,7 +254,7 @@ internal sealed class TextSource : IDisposable
             end -= count - at;
             if (at > 0)
             {
-                // Keep a truncated final character, so that reading it fails with an error.
+                // Keep a truncated final character, so that the decoder reports an error.
                 return end + (end == _length - (_length % width) ? _length % width : 0);
             }
         }

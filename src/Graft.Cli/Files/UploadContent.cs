@@ -3,7 +3,7 @@ using System.Net;
 namespace Graft.Cli;
 
 /// <summary>A request body that streams a file and reports progress.</summary>
-/// <param name="file">The file, positioned at its start.</param>
+/// <param name="file">The file, positioned at the start.</param>
 /// <param name="progress">Receives the number of bytes sent so far.</param>
 internal sealed class UploadContent(FileStream file, Action<long> progress) : HttpContent
 {

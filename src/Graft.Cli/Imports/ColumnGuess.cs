@@ -25,7 +25,7 @@ internal sealed class ColumnGuess(bool hasDecimalComma = false)
     private string? _version;
     private string? _next;
 
-    // The number of decimal places in values that have any, or -1 if it varies.
+    // The number of decimal places shared by all values that have any, or -1 if the values differ.
     private int _decimals;
 
     /// <summary>
@@ -66,7 +66,8 @@ internal sealed class ColumnGuess(bool hasDecimalComma = false)
     internal string? Kept { get; private set; }
 
     /// <summary>
-    /// A value with a comma that people would read as a number but SQLite doesn't, or null if there is none.
+    /// A value such as 1,234 that looks like a number but that SQLite can't parse because of the comma, or null if
+    /// there is none.
     /// </summary>
     internal string? Unread { get; private set; }
 
@@ -94,11 +95,11 @@ internal sealed class ColumnGuess(bool hasDecimalComma = false)
     internal bool HasYearsOnly { get; private set; } = true;
 
     /// <summary>
-    /// A value that an INTEGER or NUMERIC column would round, with its line number, or null if there is none.
+    /// A value that an INTEGER or NUMERIC column would round, and the line number, or null if there is none.
     /// </summary>
     internal (string Text, long Line)? Rounded { get; private set; }
 
-    /// <summary>A value that a REAL column would round, with its line number, or null if there is none.</summary>
+    /// <summary>A value that a REAL column would round, and the line number, or null if there is none.</summary>
     internal (string Text, long Line)? RoundedAsReal { get; private set; }
 
     /// <summary>Adds a CSV cell, which carries no type information.</summary>

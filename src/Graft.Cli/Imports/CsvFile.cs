@@ -35,7 +35,7 @@ internal sealed class CsvFile : RowFile
     }
 
     internal override string ReadAs =>
-        $"{_shape.Name}, {Source.EncodingName}, {(HasNames ? "names in the first line" : "no names")}";
+        $"CSV separated by {_shape.Name}, {Source.EncodingName}, {(HasNames ? "with a header row" : "no header row")}";
 
     internal override IEnumerable<ImportRow> ReadRows()
     {
@@ -72,7 +72,8 @@ internal sealed class CsvFile : RowFile
             if (cells.Length != first.Length)
             {
                 throw new FormatException(
-                    $"line {Words.Number(line)} has {Words.Count(cells.Length, "cell")}, and the first has {first.Length}; if there are lines above the table, --skip-lines ignores them"
+                    $"line {Words.Number(line)} has {Words.Count(cells.Length, "cell")}, but the first row has "
+                        + $"{first.Length}; if there are lines above the table, skip them with --skip-lines"
                 );
             }
 
@@ -94,7 +95,8 @@ internal sealed class CsvFile : RowFile
         if (emptyAtEnd > 0)
         {
             Notes.Add(
-                $"{Words.Count(emptyAtEnd, "row")} of empty cells at the end {(emptyAtEnd == 1 ? "is" : "are")} left out"
+                $"{Words.Count(emptyAtEnd, "empty row")} at the end of the file "
+                    + $"{(emptyAtEnd == 1 ? "is" : "are")} skipped"
             );
         }
 
@@ -112,9 +114,9 @@ internal sealed class CsvFile : RowFile
         using StreamReader text = Source.OpenText();
         CsvReader reader = Open(text);
         string?[] first = ReadRecord(reader) ?? throw new FormatException(EmptyFileMessage);
-        if (_options.HasNames is { } said)
+        if (_options.HasNames is { } hasHeader)
         {
-            HasNames = said;
+            HasNames = hasHeader;
         }
         else
         {
@@ -142,7 +144,8 @@ internal sealed class CsvFile : RowFile
                 _options.Names.Count == first.Length
                     ? [.. _options.Names]
                     : throw new FormatException(
-                        $"--names has {Words.Count(_options.Names.Count, "name")}, and the file has {Words.Count(first.Length, "column")}"
+                        $"--names lists {Words.Count(_options.Names.Count, "name")}, but the file has "
+                            + $"{Words.Count(first.Length, "column")}"
                     );
         }
 
@@ -156,7 +159,8 @@ internal sealed class CsvFile : RowFile
         if (HasNames && _options.HasNames is null && unnamed > 1)
         {
             throw new FormatException(
-                $"the first line has names for {names.Length - unnamed} of {names.Length} columns; if the names stand further down, --skip-lines leaves out what is above them, and --header takes these"
+                $"the first row has names for only {names.Length - unnamed} of {names.Length} columns; "
+                    + "use --skip-lines if the header is further down, or --header to use this row anyway"
             );
         }
 
@@ -169,7 +173,7 @@ internal sealed class CsvFile : RowFile
         {
             if (_isLeftOut[column])
             {
-                Notes.Add($"column {column + 1} has neither a name nor values, and is left out");
+                Notes.Add($"column {column + 1} is skipped because it has no name and no values");
                 continue;
             }
 
@@ -184,15 +188,15 @@ internal sealed class CsvFile : RowFile
             {
                 Notes.Add(
                     name == free
-                        ? $"column {column + 1} has no name, and is called {free}"
-                        : $"a second column {name} is called {free}"
+                        ? $"column {column + 1} has no name and is imported as {free}"
+                        : $"duplicate column {name} is imported as {free}"
                 );
             }
 
             AddColumn(free, guesses[column]);
             if (IsEmptyForNull(free, guesses[column]))
             {
-                Notes.Add($"column {free} has numbers: an empty cell of it is NULL, in quotes too");
+                Notes.Add($"column {free} is numeric, so empty cells are imported as NULL, even if quoted");
             }
         }
     }
@@ -200,9 +204,9 @@ internal sealed class CsvFile : RowFile
     // An existing table may store numbers as text.
     private bool IsEmptyForNull(string column, ColumnGuess guess) =>
         guess.IsEmptyForNull
-        && !_options.ExistingColumns.Any(there =>
-            there.Name.Equals(column, StringComparison.OrdinalIgnoreCase)
-            && there.Type.Contains("TEXT", StringComparison.OrdinalIgnoreCase)
+        && !_options.ExistingColumns.Any(existing =>
+            existing.Name.Equals(column, StringComparison.OrdinalIgnoreCase)
+            && existing.Type.Contains("TEXT", StringComparison.OrdinalIgnoreCase)
         );
 
     private static string FirstLine(TextSource source, long skipped)
@@ -223,7 +227,7 @@ internal sealed class CsvFile : RowFile
         return reader;
     }
 
-    // A whitespace-only line counts as empty, unless the file has a single column, in which case it is a value.
+    // A whitespace-only line counts as empty, except in a single-column file, where such a line is a value.
     private string?[]? ReadRecord(CsvReader reader)
     {
         string?[]? cells = reader.Read();
@@ -236,7 +240,7 @@ internal sealed class CsvFile : RowFile
         return cells;
     }
 
-    // Without the empty rows at the end.
+    // Reads the records that Survey counted, which excludes the empty rows at the end.
     private IEnumerable<(long Line, string?[] Cells)> ReadCounted()
     {
         using IEnumerator<(long Line, string?[] Cells)> all = ReadAll().GetEnumerator();

@@ -3,16 +3,16 @@ using System.Text;
 namespace Graft.Cli;
 
 /// <summary>
-/// Reads RFC 4180 CSV with any separator and line ending. Existing libraries treat a misplaced quote as text or drop
-/// it, and don't distinguish an empty cell from a quoted empty string. This reader rejects the former with its line
-/// number, and distinguishes the latter.
+/// Reads RFC 4180 CSV with any separator and line ending. Existing libraries keep or drop a misplaced quote silently,
+/// and don't distinguish an empty cell from a quoted empty string. This reader reports the line number of a misplaced
+/// quote, and returns null for an unquoted empty cell.
 /// </summary>
 internal sealed class CsvReader(TextReader input, CsvShape shape)
 {
-    /// <summary>The most cells in a record. Spreadsheets can write 16,384, of which most are empty.</summary>
+    /// <summary>The maximum number of cells in a record. Spreadsheets can write 16,384, most of them empty.</summary>
     internal const int CellsMax = 100_000;
 
-    /// <summary>The most characters in a record. No row can have more than 64 MiB.</summary>
+    /// <summary>The maximum number of characters in a record. Rows are limited to 64 MiB.</summary>
     internal const int RecordLengthMax = 64 << 20;
 
     private readonly StringBuilder _cell = new();
@@ -124,7 +124,7 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
             {
                 case < 0:
                     throw new FormatException(
-                        $"line {Words.Number(Line)}: a cell begins with a quote mark there and never ends; --no-quotes treats quote marks as text"
+                        $"line {Words.Number(Line)}: unterminated quoted cell; use --no-quotes to treat quotes as text"
                     );
                 case '"' when input.Peek() == '"':
                     _ = input.Read();
@@ -145,8 +145,8 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
         if (++_recordLength > RecordLengthMax)
         {
             throw new FormatException(
-                $"line {Words.Number(Line)} begins a record of more than {RecordLengthMax >> 20} MiB, which is the "
-                    + "limit for a row; check for a quote mark that is never closed"
+                $"line {Words.Number(Line)}: the record exceeds the row size limit of {RecordLengthMax >> 20} MiB; "
+                    + $"check for an unterminated quote"
             );
         }
 
@@ -155,7 +155,8 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
 
     private FormatException Misplaced() =>
         new(
-            $"line {Words.Number(Line)}: text stands behind the closing quote mark of a cell; a quote mark within a cell is written twice, and --no-quotes takes all of them for text"
+            $"line {Words.Number(Line)}: unexpected text after the closing quote of a cell; "
+                + $"quotes inside a cell must be doubled, or use --no-quotes to treat quotes as text"
         );
 
     private void TakeSpace()

@@ -9,7 +9,7 @@ namespace Graft.Cli;
 internal readonly record struct CsvShape(char Separator, bool HasQuotes = true, bool SkipsSpace = false)
 {
     internal string Name =>
-        $"{NameOf(Separator)}{(SkipsSpace ? " with spaces" : "")}{(HasQuotes ? "" : ", quote marks as text")}";
+        $"{NameOf(Separator)}{(SkipsSpace ? " with spaces" : "")}{(HasQuotes ? "" : " (quotes treated as text)")}";
 
     internal static string NameOf(char separator) =>
         separator switch
@@ -17,7 +17,7 @@ internal readonly record struct CsvShape(char Separator, bool HasQuotes = true, 
             ',' => "commas",
             ';' => "semicolons",
             '\t' => "tabs",
-            '|' => "bars",
+            '|' => "pipes",
             _ => $"'{separator}'",
         };
 }

@@ -6,7 +6,7 @@ namespace Graft.Cli;
 internal static class CsvShapeGuess
 {
     private const int RecordsMax = 500;
-    private const string Advice = "--separator sets it";
+    private const string Advice = "specify one with --separator";
     private static readonly char[] Separators = [',', ';', '\t', '|'];
 
     /// <param name="source">The file.</param>
@@ -28,7 +28,8 @@ internal static class CsvShapeGuess
             1 => fitting[0].Shape,
             0 => all.MaxBy(static each => each.Regular).Shape,
             _ => throw new FormatException(
-                $"it can be read in {fitting.Length} ways: {string.Join(", ", fitting.Select(static each => $"{Words.Count(each.Width, "column")} between {each.Shape.Name}"))}; {Advice}"
+                $"the separator is ambiguous, with {fitting.Length} candidates: "
+                    + $"{string.Join(", ", fitting.Select(static each => $"{Words.Count(each.Width, "column")} separated by {each.Shape.Name}"))}; {Advice}"
             ),
         };
     }
@@ -37,8 +38,8 @@ internal static class CsvShapeGuess
     internal static CsvShape With(TextSource source, char separator, bool hasQuotes, long skippedLines) =>
         Try(source, separator, hasQuotes, skippedLines).Shape;
 
-    // If every separator is followed by a space, the space is part of the separator, and an opening quote can follow
-    // it.
+    // If every separator is followed by a space, the space counts as part of the separator, so a quoted cell can start
+    // after the space.
     private static Candidate Try(TextSource source, char separator, bool hasQuotes, long skippedLines)
     {
         Candidate spaced = Read(
@@ -69,8 +70,8 @@ internal static class CsvShapeGuess
         }
         catch (FormatException)
         {
-            // A misplaced quote means that this is the wrong separator. If it isn't, the error is reported when the
-            // file is read.
+            // A misplaced quote usually means that this is the wrong separator. If the separator is right, the error is
+            // reported later, when the whole file is read.
             isWhole = false;
         }
 

@@ -6,25 +6,30 @@ namespace Graft.Cli;
 internal static class HeaderGuess
 {
     /// <param name="first">The first record.</param>
-    /// <param name="rest">The inferred types of the columns below it.</param>
-    /// <param name="there">The columns of the target table, or empty for a new table.</param>
+    /// <param name="rest">The column types inferred from the records after the first.</param>
+    /// <param name="existingColumns">The columns of the target table, or empty for a new table.</param>
     /// <param name="isBelowOthers">
-    /// Whether the user skipped lines before this record. They may be a header, which an existing table doesn't need.
+    /// Whether the user skipped lines before this record. The skipped lines may be the header, which an existing table
+    /// doesn't need.
     /// </param>
     /// <exception cref="FormatException">The record looks like both a header and data.</exception>
     internal static bool HasNames(
         string?[] first,
         IReadOnlyList<ColumnGuess> rest,
-        IReadOnlyList<string> there,
+        IReadOnlyList<string> existingColumns,
         bool isBelowOthers
     )
     {
-        if (first.Any(cell => cell is not null && there.Contains(cell.Trim(), StringComparer.OrdinalIgnoreCase)))
+        if (
+            first.Any(cell =>
+                cell is not null && existingColumns.Contains(cell.Trim(), StringComparer.OrdinalIgnoreCase)
+            )
+        )
         {
             return true;
         }
 
-        if (isBelowOthers && there.Count > 0)
+        if (isBelowOthers && existingColumns.Count > 0)
         {
             return false;
         }
@@ -51,7 +56,8 @@ internal static class HeaderGuess
 
         return looksLikeNames && value is not null
             ? throw new FormatException(
-                $"the first record may have names or values: '{value}' looks like a value, and other cells like names; --header says that it has names, --no-header that it has none"
+                $"can't determine whether the first row is a header: '{value}' looks like data, but other cells "
+                    + "look like column names; specify --header or --no-header"
             )
             : value is null;
     }

@@ -8,8 +8,8 @@ namespace Graft.Cli;
 /// <param name="run">The current invocation.</param>
 /// <param name="connection">The connection to the cluster.</param>
 /// <param name="noun">The word for a step in messages: row or statement.</param>
-/// <param name="again">The command that resumes the import, without the number of steps to skip.</param>
-internal sealed class ImportRun(Invocation run, Connection connection, string noun, string again)
+/// <param name="resumeCommand">The command that resumes the import, without the number of steps to skip.</param>
+internal sealed class ImportRun(Invocation run, Connection connection, string noun, string resumeCommand)
 {
     // Half of a node's default request limit, and small enough to barely affect readers.
     private const int RequestBytesMax = 512 << 10;
@@ -19,7 +19,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     private readonly List<ImportStep> _batch = [];
     private long _size;
 
-    /// <summary>The number of steps in the database, counted from the start of the file.</summary>
+    /// <summary>The number of steps imported so far, counted from the start of the file.</summary>
     internal long Done { get; private set; }
 
     internal int Requests { get; private set; }
@@ -29,7 +29,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
 
     /// <param name="steps">All steps in the file.</param>
     /// <param name="skip">The number of steps that are already in the database.</param>
-    /// <param name="first">A statement to include in the first request, which creates the table if it is new.</param>
+    /// <param name="first">The statement that creates a new table, to include in the first request, or null.</param>
     /// <param name="total">The total number of steps, if known.</param>
     /// <param name="cancellation">Stops the import between requests.</param>
     internal async Task SendAsync(
@@ -99,7 +99,8 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                         Facts = isOfParent
                             ?
                             [
-                                $"one of lines {Words.Number(_batch[0].Line)} to {Words.Number(_batch[^1].Line)} refers to a row that isn't there",
+                                $"one of lines {Words.Number(_batch[0].Line)} to {Words.Number(_batch[^1].Line)} "
+                                    + "references a row that does not exist",
                             ]
                             : [],
                     }
@@ -130,7 +131,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         return await WriteAsync(client, larger, run.LongTimeout, cancellation);
     }
 
-    // If a write times out, query its outcome, and resend it only if it never took effect.
+    // After a timeout, query the outcome of the write, and resend only a write that was never applied.
     private async Task<(SqlAnswer Answer, ulong Index)> WriteAsync(
         GraftClient client,
         ReadOnlyMemory<byte> command,
@@ -147,7 +148,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             }
             catch (UnknownOutcomeException unknown) when (unknown.Write.Session != 0 && !unknown.IsAnswerLost)
             {
-                run.Inform("a request wasn't confirmed in time; asking what became of it ...");
+                run.Inform("a request timed out; checking whether it was applied ...");
                 try
                 {
                     WriteResult result = await client.ResolveAsync(unknown.Write, default, cancellation);
@@ -155,7 +156,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                 }
                 catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced)
                 {
-                    // The write is fenced and can never take effect, so it is safe to resend.
+                    // The write is fenced and can never be applied, so resending is safe.
                 }
             }
         }
@@ -170,24 +171,26 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                 Facts =
                 [
                     .. failure.Facts,
-                    $"the transaction has {Words.Count(Done, noun)} of the file; ROLLBACK takes them back",
+                    $"the open transaction contains {Words.Count(Done, noun)} from the file; "
+                        + "use ROLLBACK to discard them",
                 ],
                 Outcome = Outcome.NotApplied,
             };
         }
 
         bool isUnknown = failure.Outcome == Outcome.Unknown;
-        string open = isUnknown
-            ? $"whether the {Words.Count(_batch.Count, noun)} behind them are in isn't known: look before you go on"
-            : "nothing behind them is";
+        string remainder = isUnknown
+            ? $"the outcome of the next {Words.Count(_batch.Count, noun)} is unknown: "
+                + "check the database before resuming"
+            : "the rest of the file was not";
         return failure with
         {
             Facts =
             [
                 .. failure.Facts,
-                Done == 0 ? $"no {noun} is in{(isUnknown ? $" for certain; {open}" : "")}"
-                : Done == 1 ? $"the first {noun} is in; {open}"
-                : $"the first {Words.Count(Done, noun)} are in; {open}",
+                Done == 0 ? $"no {noun} {(isUnknown ? $"is known to have been imported; {remainder}" : "was imported")}"
+                : Done == 1 ? $"the first {noun} was imported; {remainder}"
+                : $"the first {Words.Count(Done, noun)} were imported; {remainder}",
             ],
             Outcome =
                 isUnknown ? Outcome.Unknown
@@ -196,7 +199,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             Hints =
                 Done == 0 || isUnknown
                     ? failure.Hints
-                    : [string.Create(CultureInfo.InvariantCulture, $"{again} --skip {Done}")],
+                    : [string.Create(CultureInfo.InvariantCulture, $"{resumeCommand} --skip {Done}")],
         };
     }
 }

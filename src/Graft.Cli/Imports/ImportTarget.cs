@@ -11,12 +11,17 @@ internal sealed class ImportTarget
     private readonly RowFile _file;
     private readonly Dictionary<string, string> _types;
 
-    private ImportTarget(RowFile file, string table, IReadOnlyList<TableColumn> there, Dictionary<string, string> types)
+    private ImportTarget(
+        RowFile file,
+        string table,
+        IReadOnlyList<TableColumn> existing,
+        Dictionary<string, string> types
+    )
     {
-        (_file, Table, IsNew, _types) = (file, table, there.Count == 0, types);
+        (_file, Table, IsNew, _types) = (file, table, existing.Count == 0, types);
         Columns = IsNew
             ? [.. file.Columns.Select((column, at) => new TableColumn(column, TypeOf(column, file.Guesses[at])))]
-            : Match(there);
+            : Match(existing);
     }
 
     internal string Table { get; }
@@ -31,7 +36,8 @@ internal sealed class ImportTarget
     internal SqlStatement? Make =>
         IsNew
             ? new SqlStatement(
-                $"CREATE TABLE {Quoted(Table)}({string.Join(", ", Columns.Select(static column => $"{Quoted(column.Name)} {column.Type}".TrimEnd()))})"
+                "CREATE TABLE "
+                    + $"{Quoted(Table)}({string.Join(", ", Columns.Select(static column => $"{Quoted(column.Name)} {column.Type}".TrimEnd()))})"
             )
             : null;
 
@@ -50,31 +56,32 @@ internal sealed class ImportTarget
 
     /// <param name="file">The rows.</param>
     /// <param name="table">The table's name.</param>
-    /// <param name="there">The table's columns, or empty if the table is to be created.</param>
+    /// <param name="existing">The table's columns, or empty if the table is to be created.</param>
     /// <param name="types">The column types that the user specified for a new table.</param>
     /// <exception cref="FailureException">The file or the types don't match the table.</exception>
     internal static ImportTarget Of(
         RowFile file,
         string table,
-        IReadOnlyList<TableColumn> there,
+        IReadOnlyList<TableColumn> existing,
         Dictionary<string, string> types
     )
     {
         if (
             types.Keys.FirstOrDefault(column =>
-                there.Count > 0 || !file.Columns.Contains(column, StringComparer.OrdinalIgnoreCase)
+                existing.Count > 0 || !file.Columns.Contains(column, StringComparer.OrdinalIgnoreCase)
             ) is
-            { } wrong
+            { } invalidColumn
         )
         {
             throw Failure.Usage(
-                there.Count > 0
-                    ? $"--type: {table} is there and has its types"
-                    : $"--type: the file has no column '{wrong}'; it has {string.Join(", ", file.Columns)}"
+                existing.Count > 0
+                    ? $"--type: can't set column types, because the table {table} already exists"
+                    : $"--type: the file has no column '{invalidColumn}'; "
+                        + $"its columns are {string.Join(", ", file.Columns)}"
             );
         }
 
-        var target = new ImportTarget(file, table, there, types);
+        var target = new ImportTarget(file, table, existing, types);
         target.ThrowIfRounded();
         return target;
     }
@@ -82,7 +89,7 @@ internal sealed class ImportTarget
     /// <summary>Notes for the user, such as which numbers are kept as text and which lose their formatting.</summary>
     internal IEnumerable<string> Notes => Columns.Zip(_file.Guesses, Explain).OfType<string>();
 
-    /// <summary>Converts a value for its target column.</summary>
+    /// <summary>Converts a value from the file for storage in the target column.</summary>
     /// <param name="at">The index of the column in the file.</param>
     /// <param name="value">The value in the file.</param>
     internal SqlValue Convert(int at, SqlValue value) =>
@@ -97,7 +104,7 @@ internal sealed class ImportTarget
         string name = column.Name;
         if (column.IsGenerated)
         {
-            return $"{name} is generated: {Table} computes it, and the values in the file are left out";
+            return $"{name} is a generated column of {Table}, so the values in the file are ignored";
         }
 
         string flag = $"--type {ShellWord.Of(name)}";
@@ -109,49 +116,56 @@ internal sealed class ImportTarget
                 : guess.Versions is var (first, second)
                     ? $"{name} is {column.Type}, so {changed} is stored as a number. "
                         + (first == second ? $"{first} could be a version" : $"{first} and {second} could be versions")
-                        + $": {flag}=TEXT keeps what is written"
-                : $"{name} is {column.Type}, so {changed} is stored as a number; {flag}=TEXT keeps what is written";
+                        + $": use {flag}=TEXT to keep the values as written"
+                : $"{name} is {column.Type}, so {changed} is stored as a number; "
+                    + $"use {flag}=TEXT to keep the values as written";
         }
 
         if (column.IsNumeric)
         {
-            return $"{name} is {column.Type}, and SQLite reads no number in {guess.Unread}: it's stored as text";
+            return $"{name} is {column.Type}, but SQLite can't parse {guess.Unread} as a number, so that value is "
+                + "stored as text";
         }
 
         return !isChosen || column.Type != "TEXT" || !guess.IsNumeric ? null
-            : guess.Unread is { } unread ? $"{name} is TEXT, because SQLite reads no number in {unread}"
+            : guess.Unread is { } unread ? $"{name} is TEXT, because SQLite can't parse {unread} as a number"
             : guess.Kept is { } kept
-                ? $"{name} is TEXT, because {kept} would change as a number; {flag}=NUMERIC has numbers"
+                ? $"{name} is TEXT, because {kept} would change if stored as a number; "
+                    + $"use {flag}=NUMERIC to store numbers"
             : null;
     }
 
     private string TypeOf(string column, ColumnGuess guess) =>
-        _types.TryGetValue(column, out string? said) ? said : guess.Type;
+        _types.TryGetValue(column, out string? specified) ? specified : guess.Type;
 
-    private IReadOnlyList<TableColumn> Match(IReadOnlyList<TableColumn> there)
+    private IReadOnlyList<TableColumn> Match(IReadOnlyList<TableColumn> existing)
     {
         if (!_file.HasNames)
         {
             // An export includes generated columns, but a file from another source may not.
-            TableColumn[] stored = [.. there.Where(static column => !column.IsGenerated)];
-            return _file.Columns.Count == there.Count ? there
+            TableColumn[] stored = [.. existing.Where(static column => !column.IsGenerated)];
+            return _file.Columns.Count == existing.Count ? existing
                 : _file.Columns.Count == stored.Length ? stored
                 : throw Refused(
-                    $"the file has {Words.Count(_file.Columns.Count, "column")} without names, and {Table} has {there.Count}",
-                    there
+                    $"the file has no header and {Words.Count(_file.Columns.Count, "column")}, but {Table} has "
+                        + $"{existing.Count}",
+                    existing
                 );
         }
 
         TableColumn[] named =
         [
             .. _file.Columns.Select(column =>
-                there.FirstOrDefault(each => each.Name.Equals(column, StringComparison.OrdinalIgnoreCase))
+                existing.FirstOrDefault(each => each.Name.Equals(column, StringComparison.OrdinalIgnoreCase))
             ),
         ];
         int unknown = Array.FindIndex(named, static column => column.Name is null);
-        return unknown >= 0 ? throw Refused($"{Table} has no column '{_file.Columns[unknown]}'", there)
+        return unknown >= 0 ? throw Refused($"{Table} has no column '{_file.Columns[unknown]}'", existing)
             : named.All(static column => column.IsGenerated)
-                ? throw Refused($"the file has no column that {Table} stores: all of them are generated", there)
+                ? throw Refused(
+                    $"nothing to import: all columns in the file are generated columns of {Table}",
+                    existing
+                )
             : named;
     }
 
@@ -174,10 +188,11 @@ internal sealed class ImportTarget
                 throw new FailureException(
                     new Failure(
                         FailureCode.Refused,
-                        $"line {Words.Number(line)}: {text} would be rounded in column {Columns[at].Name}, which is {Columns[at].Type}"
+                        $"line {Words.Number(line)}: {text} would be rounded in column {Columns[at].Name}, which is "
+                            + $"{Columns[at].Type}"
                     )
                     {
-                        Facts = ["a column of type TEXT keeps all digits"],
+                        Facts = ["use a TEXT column to keep all digits"],
                         Outcome = Outcome.NotApplied,
                     }
                 );
@@ -185,14 +200,14 @@ internal sealed class ImportTarget
         }
     }
 
-    private static FailureException Refused(string message, IReadOnlyList<TableColumn> there) =>
+    private static FailureException Refused(string message, IReadOnlyList<TableColumn> existing) =>
         new(
             new Failure(FailureCode.Refused, message)
             {
                 Facts =
                 [
-                    $"its columns: {string.Join(", ", there.Select(static column => column.Name))}",
-                    "if the first line of the file is a row: --no-header; to give the columns other names: --names",
+                    $"table columns: {string.Join(", ", existing.Select(static column => column.Name))}",
+                    "use --no-header if the first line of the file is data, or --names to rename the columns",
                 ],
                 Outcome = Outcome.NotApplied,
             }

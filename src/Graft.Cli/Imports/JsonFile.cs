@@ -11,7 +11,7 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
     private bool _isArray;
 
     internal override string ReadAs =>
-        $"{(_isArray ? "an array of objects" : "an object on each line")}, {Source.EncodingName}";
+        $"{(_isArray ? "a JSON array of objects" : "one JSON object per line")}, {Source.EncodingName}";
 
     internal override IEnumerable<ImportRow> ReadRows() => _isArray ? ReadArray() : ReadLines();
 
@@ -76,28 +76,28 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
         {
             return JsonDocument.Parse(text);
         }
-        catch (JsonException wrong)
+        catch (JsonException exception)
         {
-            throw new FormatException($"line {Words.Number(line)} isn't JSON: {wrong.Message}", wrong);
+            throw new FormatException($"line {Words.Number(line)} is not valid JSON: {exception.Message}", exception);
         }
     }
 
-    private SqlValue[] ValuesOf(JsonElement element, string place)
+    private SqlValue[] ValuesOf(JsonElement element, string location)
     {
         if (element.ValueKind != JsonValueKind.Object)
         {
-            throw new FormatException($"{place} isn't an object, such as {{\"name\": \"ada\"}}");
+            throw new FormatException($"{location} must be a JSON object, such as {{\"name\": \"ada\"}}");
         }
 
         var values = new SqlValue[Columns.Count];
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (JsonProperty property in element.EnumerateObject())
         {
-            string name = NameOf(property, place);
+            string name = NameOf(property, location);
             if (!seen.Add(name))
             {
                 throw new FormatException(
-                    $"{place} has '{name}' twice; a table's columns differ by more than their case"
+                    $"{location} has the duplicate key '{name}'; column names are case-insensitive"
                 );
             }
 
@@ -107,13 +107,13 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
                 Array.Resize(ref values, column + 1);
             }
 
-            values[column] = ValueOf(property.Value, place);
+            values[column] = ValueOf(property.Value, location);
         }
 
         return values;
     }
 
-    private static string NameOf(JsonProperty property, string place)
+    private static string NameOf(JsonProperty property, string location)
     {
         try
         {
@@ -121,7 +121,10 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
         }
         catch (InvalidOperationException invalid)
         {
-            throw new FormatException($"{place} has a name with a lone surrogate: {invalid.Message}", invalid);
+            throw new FormatException(
+                $"{location} has a key with invalid Unicode (a lone surrogate): {invalid.Message}",
+                invalid
+            );
         }
     }
 
@@ -138,7 +141,7 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
 
     // Objects and arrays stay JSON text, which SQLite's JSON functions can read. Numbers that would be
     // rounded also stay text.
-    private static SqlValue ValueOf(JsonElement value, string place)
+    private static SqlValue ValueOf(JsonElement value, string location)
     {
         switch (value.ValueKind)
         {
@@ -153,11 +156,11 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
                 {
                     return SqlValue.FromText(value.GetString()!);
                 }
-                catch (InvalidOperationException half)
+                catch (InvalidOperationException exception)
                 {
                     throw new FormatException(
-                        $"{place} has half of a character (a lone surrogate): {half.Message}",
-                        half
+                        $"{location} has a string with invalid Unicode (a lone surrogate): {exception.Message}",
+                        exception
                     );
                 }
 

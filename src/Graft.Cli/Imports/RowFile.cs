@@ -4,15 +4,15 @@ using System.Text.Json;
 namespace Graft.Cli;
 
 /// <summary>
-/// A file of rows. It is read once for analysis and again for the import, so that nothing is sent unless the whole file
-/// is readable.
+/// A file of rows. The file is read once for analysis and again for the import, so that nothing is sent unless every
+/// row is readable.
 /// </summary>
 internal abstract class RowFile(TextSource source)
 {
     /// <summary>The message for an empty file, such as one left by a failed export.</summary>
-    internal const string EmptyFileMessage = "there is nothing in the file";
+    internal const string EmptyFileMessage = "the file is empty";
 
-    // SQLITE_LIMIT_COLUMN, as the nodes set it.
+    // The value of SQLITE_LIMIT_COLUMN on the nodes.
     private const int ColumnsMax = 2_000;
 
     private readonly Dictionary<string, int> _positions = new(StringComparer.OrdinalIgnoreCase);
@@ -48,10 +48,10 @@ internal abstract class RowFile(TextSource source)
             file.Survey();
             return file;
         }
-        catch (Exception wrong)
-            when (wrong is FormatException or JsonException or IOException or DecoderFallbackException)
+        catch (Exception exception)
+            when (exception is FormatException or JsonException or IOException or DecoderFallbackException)
         {
-            throw source.Unreadable(wrong);
+            throw source.Unreadable(exception);
         }
     }
 
@@ -70,7 +70,7 @@ internal abstract class RowFile(TextSource source)
         if (_columns.Count == ColumnsMax)
         {
             throw new FormatException(
-                $"it has more than {Words.Number(ColumnsMax)} columns, which is the limit for a table"
+                $"the file has more than {Words.Number(ColumnsMax)} columns, which is the limit for a table"
             );
         }
 

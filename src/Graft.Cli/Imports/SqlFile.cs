@@ -28,8 +28,8 @@ internal static class SqlFile
         long line = 1;
         while (true)
         {
-            // Read at least as much as is already buffered, because an incomplete statement is rescanned from its
-            // start.
+            // Read at least as much as is already buffered, because an incomplete statement is rescanned from the
+            // beginning.
             char[] buffer = new char[Math.Max(ReadCharacters, rest.Length - at)];
             int count = text.ReadBlock(buffer);
             rest = string.Concat(rest.AsSpan(at), buffer.AsSpan(0, count));
@@ -63,7 +63,8 @@ internal static class SqlFile
         if (statement.Contains('\0', StringComparison.Ordinal))
         {
             throw new FormatException(
-                $"line {Words.Number(begins)}: the statement that begins there has a zero byte in it, behind which SQLite reads nothing"
+                $"line {Words.Number(begins)}: the statement contains a NUL byte, and SQLite would ignore "
+                    + "everything after it"
             );
         }
 

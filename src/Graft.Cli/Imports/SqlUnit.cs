@@ -18,14 +18,16 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     // Leaves space for request overhead within a node's default size limit.
     private const int RequestBytesMax = 900 << 10;
 
-    /// <summary>Reads the whole file to decide how to send it, before anything is sent.</summary>
+    /// <summary>
+    /// Reads the whole file, before anything is sent, to decide between batches and a single request.
+    /// </summary>
     /// <param name="source">The file.</param>
     /// <param name="total">
     /// The number of statements that can be sent in batches (<see cref="SqlFile.ReadSteps"/>).
     /// </param>
     /// <returns>
-    /// Null if the file can be sent in batches: it has no <c>ROLLBACK</c>, and runs no statements after disabling
-    /// foreign keys.
+    /// Null if the file can be sent in batches, which requires no <c>ROLLBACK</c> and no statements after foreign keys
+    /// are disabled.
     /// </returns>
     /// <exception cref="FormatException">
     /// The file is empty or truncated, or contains a NUL byte, at which SQLite would stop reading.
@@ -45,15 +47,15 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             string word = SqlScript.FirstWord(sql);
             isOpen = word == "BEGIN" || (isOpen && word is not ("COMMIT" or "END" or "ROLLBACK"));
 
-            // A dump of a corrupt database ends with ROLLBACK. If it were sent in batches, the earlier ones would
-            // already be committed.
+            // A dump of a corrupt database ends with ROLLBACK. If such a dump were sent in batches, the earlier batches
+            // would already be committed.
             isUnit |= (isOff && word != "PRAGMA") || word == "ROLLBACK";
             isOff |= SqlScript.SwitchesForeignKeys(sql) == false;
             removesRows |= word is "DROP" or "ALTER" or "DELETE" or "UPDATE" or "REPLACE" or "WITH" or "ROLLBACK";
             bytes += step.Size;
             total += SqlFile.IsConnectionScoped(sql) ? 0 : 1;
 
-            // A large file is uploaded as a file, so its remaining statements aren't needed.
+            // A large file is uploaded whole, so the remaining statements don't need to be kept.
             if (bytes <= RequestBytesMax)
             {
                 steps.Add(step);
@@ -62,7 +64,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
 
         if (isOpen)
         {
-            throw new FormatException("it begins a transaction and doesn't end it: it may have been cut short");
+            throw new FormatException("the file begins a transaction that never ends, and may be truncated");
         }
 
         if (bytes == 0 && !source.HasSql)
@@ -74,7 +76,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     }
 
     /// <returns>The log index of the write.</returns>
-    /// <exception cref="FailureException">The write was rejected, or its outcome is unknown.</exception>
+    /// <exception cref="FailureException">The write was rejected, or the outcome is unknown.</exception>
     internal async Task<ulong> SendAsync(
         Invocation run,
         Connection connection,

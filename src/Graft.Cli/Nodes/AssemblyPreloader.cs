@@ -5,10 +5,10 @@ namespace Graft.Cli;
 
 /// <summary>Loads all of this program's assemblies when a node starts.</summary>
 /// <remarks>
-/// .NET loads an assembly on first use and opens its file by path, even in a single-file application
-/// (<c>BundleFileLocation::Path</c> in dotnet/runtime, src/coreclr/vm/bundle.cpp). A node keeps running while its
-/// executable is replaced by another release, and would then find the wrong file or none. Loaded assemblies stay mapped
-/// regardless of what happens to the file.
+/// .NET loads an assembly on first use and opens the file by path, even in a single-file application
+/// (<c>BundleFileLocation::Path</c> in dotnet/runtime, src/coreclr/vm/bundle.cpp). If the executable is replaced by
+/// another release while a node is running, a later load would find the wrong file or none. Assemblies that are already
+/// loaded stay mapped even if the file changes.
 /// </remarks>
 internal static class AssemblyPreloader
 {
@@ -24,8 +24,12 @@ internal static class AssemblyPreloader
     ];
 
     /// <summary>Loads all assemblies that aren't loaded yet.</summary>
-    /// <returns>The names of all assemblies that it tried to load.</returns>
-    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "What was trimmed away isn't needed.")]
+    /// <returns>The names of all assemblies for which a load was attempted.</returns>
+    [UnconditionalSuppressMessage(
+        "Trimming",
+        "IL2026",
+        Justification = "Assemblies removed by trimming are not needed."
+    )]
     internal static IReadOnlyCollection<string> Load()
     {
         var found = new HashSet<string>(StringComparer.Ordinal);
@@ -52,7 +56,7 @@ internal static class AssemblyPreloader
         }
         catch (Exception missing) when (missing is IOException or BadImageFormatException)
         {
-            // Either no remaining code uses this assembly, or the call fails just as it would without preloading.
+            // Either no remaining code uses this assembly, or that code would fail the same way without preloading.
             return null;
         }
     }

@@ -15,7 +15,7 @@ internal static class DataDirectory
         {
             return File.Exists(path)
                 ? throw new FailureException(
-                    new Failure(FailureCode.Usage, $"--data: {path} is a file, and a directory is needed")
+                    new Failure(FailureCode.Usage, $"--data: {path} must be a directory, but is a file")
                 )
                 : !Directory.Exists(path)
                     || !Directory
@@ -29,7 +29,7 @@ internal static class DataDirectory
         catch (IOException failed)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, $"{path} can't be read") { Facts = [failed.Message.TrimEnd('.')] }
+                new Failure(FailureCode.Error, $"can't read {path}") { Facts = [failed.Message.TrimEnd('.')] }
             );
         }
     }
@@ -37,14 +37,17 @@ internal static class DataDirectory
     /// <summary>
     /// Creates the failure for a directory owned by another user, often because the node previously ran as that user.
     /// </summary>
-    internal static FailureException Denied(string path, Exception because) =>
+    internal static FailureException Denied(string path, Exception cause) =>
         new(
-            new Failure(FailureCode.Refused, $"the user {Environment.UserName} may not use the data directory {path}")
+            new Failure(
+                FailureCode.Refused,
+                $"permission denied: the user {Environment.UserName} can't access the data directory {path}"
+            )
             {
                 Facts =
                 [
-                    because.Message.TrimEnd('.'),
-                    "a node has to run as the user who owns its data; nothing was changed",
+                    cause.Message.TrimEnd('.'),
+                    "a node must run as the user that owns its data directory; nothing was changed",
                 ],
                 Outcome = Outcome.NotApplied,
                 Hints = [$"ls -ld {ShellWord.Of(path)}", $"chown -R {Environment.UserName} {ShellWord.Of(path)}"],
@@ -57,9 +60,9 @@ internal static class DataDirectory
         if (!Directory.Exists(Path.Join(directory, "log")))
         {
             throw new FailureException(
-                new Failure(FailureCode.Usage, $"'{directory}' is no node's data directory: there is no log in it")
+                new Failure(FailureCode.Usage, $"'{directory}' is not a node's data directory: no log was found")
                 {
-                    Facts = ["graft start prints the directory of a node; the default is graft-data/HOST-PORT"],
+                    Facts = ["graft start prints the node's data directory; the default is graft-data/HOST-PORT"],
                 }
             );
         }
@@ -78,7 +81,7 @@ internal static class DataDirectory
             )
         {
             throw new FailureException(
-                new Failure(FailureCode.Findings, "the log can't be read to its end")
+                new Failure(FailureCode.Findings, "failed to read the log")
                 {
                     Facts = [unreadable.Message.TrimEnd('.')],
                     Hints = [$"graft log verify {directory}"],

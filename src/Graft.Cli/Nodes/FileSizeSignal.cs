@@ -13,8 +13,8 @@ internal static class FileSizeSignal
     private const int Number = 25;
 
     private const string Reason =
-        "A file has reached the largest size that this process may write. Raise the limit (ulimit -f, or LimitFSIZE in "
-        + "the unit of systemd), and start the node again.";
+        "A file has reached the file size limit of this process. Raise the limit (ulimit -f, or LimitFSIZE in the "
+        + "systemd unit), and restart the node.";
 
     /// <param name="log">Receives one error when a file first reaches the limit.</param>
     /// <returns>

@@ -1,7 +1,7 @@
 namespace Graft.Cli;
 
 /// <summary>Reports a node's progress in joining a cluster, with one line per phase.</summary>
-internal sealed class JoinReport(Invocation run, string called) : IProgress<CatchUpProgress>
+internal sealed class JoinReport(Invocation run, string displayName) : IProgress<CatchUpProgress>
 {
     private CatchUpPhase? _phase;
 
@@ -11,7 +11,7 @@ internal sealed class JoinReport(Invocation run, string called) : IProgress<Catc
         {
             _phase = value.Phase;
             run.Inform(
-                $"        {value.ToString().Replace(value.Member.Id.ToString(), called, StringComparison.Ordinal)}"
+                $"        {value.ToString().Replace(value.Member.Id.ToString(), displayName, StringComparison.Ordinal)}"
             );
         }
     }

@@ -9,7 +9,7 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    // The web server's messages below warning level are only useful to its own developers.
+    // ASP.NET Core messages below warning level are useful only to the framework's developers.
     public bool IsEnabled(LogLevel logLevel) =>
         logLevel >= least
         && (logLevel >= LogLevel.Warning || !category.StartsWith("Microsoft.", StringComparison.Ordinal));
@@ -39,13 +39,13 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
             LogLevel.Error => "error",
             _ => "fatal",
         };
-        string because =
+        string cause =
             exception is null || message.Contains(exception.Message, StringComparison.Ordinal)
                 ? ""
                 : $" {exception.GetType().Name}: {exception.Message}";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'} {word} {Clean($"{message}{because}")}"
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'} {word} {Clean($"{message}{cause}")}"
         );
     }
 

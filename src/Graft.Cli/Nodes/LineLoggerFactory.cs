@@ -13,7 +13,7 @@ internal sealed class LineLoggerFactory(TextWriter writer, TimeProvider time, Lo
     public ILogger CreateLogger(string categoryName) => new LineLogger(_writer, time, least, categoryName);
 
     public void AddProvider(ILoggerProvider provider) =>
-        throw new NotSupportedException("The lines have one place to go.");
+        throw new NotSupportedException("This logger factory writes to a single writer and doesn't support providers.");
 
     public void Dispose() { }
 }

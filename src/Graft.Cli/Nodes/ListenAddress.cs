@@ -5,16 +5,14 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Waits for a node's listen address. During boot, the machine may not have the address yet, or may be unable to
-/// resolve its name.
+/// Waits for a node's listen address to become available. During boot, the machine may not have the address yet, or may
+/// be unable to resolve the host name.
 /// </summary>
 internal static class ListenAddress
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// Waits until this machine has the address, and prints the reason for waiting whenever it changes.
-    /// </summary>
+    /// <summary>Waits until this machine has the address, and prints each new reason for waiting.</summary>
     /// <exception cref="FailureException">The wait was interrupted.</exception>
     internal static Task WaitAsync(Invocation run, NodeAddress listen, CancellationToken cancellation) =>
         WaitAsync(run, listen, SocketNetwork.ResolveAsync, cancellation);
@@ -31,15 +29,15 @@ internal static class ListenAddress
         CancellationToken cancellation
     )
     {
-        string? said = null;
+        string? lastReason = null;
         try
         {
-            while (await ProbeAsync(listen, resolve, cancellation) is { } trouble)
+            while (await ProbeAsync(listen, resolve, cancellation) is { } reason)
             {
-                if (trouble != said)
+                if (reason != lastReason)
                 {
-                    run.Inform($"waiting for {listen}: {trouble}");
-                    said = trouble;
+                    run.Inform($"waiting for {listen}: {reason}");
+                    lastReason = reason;
                 }
 
                 await Task.Delay(Pause, run.Terminal.Time, cancellation);
@@ -47,11 +45,12 @@ internal static class ListenAddress
         }
         catch (OperationCanceledException)
         {
-            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted before the node was up"));
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted before the node started"));
         }
     }
 
-    // Binding any port shows whether the address exists. The server reports other problems with it.
+    // Binding to any free port shows whether this machine has the address. Other bind errors are left for the server to
+    // report.
     private static async Task<string?> ProbeAsync(
         NodeAddress listen,
         Func<string, CancellationToken, ValueTask<IPAddress>> resolve,

@@ -5,8 +5,8 @@ using Graft.Server;
 namespace Graft.Cli;
 
 /// <summary>
-/// Hosts a node with its database and HTTP API in this process. No other CLI type refers to the server, so other
-/// commands don't load it.
+/// Hosts a node, including the database and HTTP API, in this process. No other CLI type refers to the server, so other
+/// commands don't load the server code.
 /// </summary>
 internal sealed class NodeHost : IAsyncDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class NodeHost : IAsyncDisposable
 
     internal string Id => _server.Node.Id.ToString();
 
-    /// <summary>Whether a member reported that this node was removed while it was offline.</summary>
+    /// <summary>Whether a member reported that this node was removed while offline.</summary>
     internal bool IsRemoved => _server.Node.Origin == NodeOrigin.Removed;
 
     /// <summary>
@@ -44,25 +44,25 @@ internal sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>Stops the <c>graft run</c> application while the node keeps running.</summary>
-    /// <returns>The application's exit code, or zero if it wasn't running on this node.</returns>
+    /// <returns>The application's exit code, or zero if the application wasn't running on this node.</returns>
     internal async Task<int> EndProgramAsync() => _program is null ? 0 : await _program.EndProgramAsync();
 
     public ValueTask DisposeAsync() => _program?.DisposeAsync() ?? _server.DisposeAsync();
 
     /// <summary>Waits until the node accepts writes, which requires a leader confirmed by a majority.</summary>
-    /// <param name="patience">The timeout.</param>
+    /// <param name="timeout">The timeout.</param>
     /// <param name="stop">Cancels the wait.</param>
     /// <returns>Whether the node accepted writes within the timeout.</returns>
-    internal async Task<bool> TakesWritesAsync(TimeSpan patience, CancellationToken stop)
+    internal async Task<bool> WaitUntilWritableAsync(TimeSpan timeout, CancellationToken stop)
     {
         try
         {
-            await _server.Node.Group().WaitAsync(ReadConsistency.Linearizable, patience, stop);
+            await _server.Node.Group().WaitAsync(ReadConsistency.Linearizable, timeout, stop);
             return true;
         }
         catch (ReadFailedException halted) when (halted.Reason == RejectReason.ApplyHalted)
         {
-            // A halted node still forwards writes, and logs the problem with its own state.
+            // A halted node still forwards writes, and logs the reason for halting separately.
             return true;
         }
         catch (Exception failed) when (failed is GraftException or OperationCanceledException)
@@ -75,9 +75,9 @@ internal sealed class NodeHost : IAsyncDisposable
     /// Runs until the node is stopped or fails. A node that is removed without being asked to stop stays idle, and can
     /// be added again.
     /// </summary>
-    /// <param name="idles">Called when the node becomes idle.</param>
+    /// <param name="onIdle">Called when the node becomes idle.</param>
     /// <param name="stop">Stops the node.</param>
-    internal async Task<NodeEnd> RunAsync(Action idles, CancellationToken stop)
+    internal async Task<NodeEnd> RunAsync(Action onIdle, CancellationToken stop)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using CancellationTokenRegistration registered = stop.Register(() => stopped.TrySetResult());
@@ -86,12 +86,12 @@ internal sealed class NodeHost : IAsyncDisposable
         Task first = await Task.WhenAny(stopped.Task, node.Failed, node.Removed, program);
         if (first == program)
         {
-            return new NodeEnd(NodeEndKind.Failed, $"Its program can't be run any more. {await program}");
+            return new NodeEnd(NodeEndKind.Failed, $"The node can no longer run the application. {await program}");
         }
 
         if (first == node.Removed && !(await node.Removed).ShallStop)
         {
-            idles();
+            onIdle();
             first = await Task.WhenAny(stopped.Task, node.Failed);
         }
 

@@ -14,10 +14,10 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
     /// <summary>The minimum log level.</summary>
     internal LogLevel Level { get; init; } = LogLevel.Information;
 
-    /// <summary>Whether the node exits when its standard input closes.</summary>
+    /// <summary>Whether the node exits when standard input closes.</summary>
     internal bool IsTied { get; init; }
 
-    /// <summary>The unmodified application that the node runs while it is leader, or null for none.</summary>
+    /// <summary>The unmodified application to run while this node is the leader, or null for none.</summary>
     internal ProgramOptions? Unchanged { get; init; }
 
     // Effectively infinite: a start that timed out would just be retried.
@@ -34,30 +34,30 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
             ConfigureNode = static node => node.JoinTimeout = JoinTimeout,
         };
 
-    /// <summary>Decides whether a node without data bootstraps a cluster, and which nodes it contacts first.</summary>
+    /// <summary>Decides whether a node without data bootstraps a cluster, and which nodes to contact first.</summary>
     /// <remarks>
-    /// A node that lists itself as its only peer bootstraps a cluster. If it also lists other nodes, they may already
-    /// belong to a cluster, so it bootstraps only after each of them has reported that it has no data, and joins if any
-    /// of them has a cluster. All other nodes join.
+    /// A node whose only peer is itself bootstraps a cluster. If the list also has other nodes, those may already
+    /// belong to a cluster. The node then bootstraps only after all of them report having no data, and joins if any of
+    /// them has a cluster. All other nodes join.
     /// </remarks>
     /// <param name="listen">The node's listen address.</param>
     /// <param name="advertised">The node's advertised address, if different.</param>
     /// <param name="seeds">The peers that were specified.</param>
-    /// <param name="mayFound">
+    /// <param name="mayBootstrap">
     /// True for <c>--bootstrap</c>, false for <c>--no-bootstrap</c>, or null for neither.
     /// </param>
     internal static (bool Found, ImmutableArray<NodeAddress> Join) Decide(
         NodeAddress listen,
         NodeAddress? advertised,
         ImmutableArray<NodeAddress> seeds,
-        bool? mayFound
+        bool? mayBootstrap
     )
     {
         ImmutableArray<NodeAddress> others = seeds.RemoveAll(each => each == listen || each == advertised);
-        return mayFound is null
+        return mayBootstrap is null
             ? (seeds[0] == listen, others)
             // A peer list that excludes this node refers to another cluster that the user also works with.
-            : (mayFound.Value, mayFound.Value && others.Length == seeds.Length ? [] : others);
+            : (mayBootstrap.Value, mayBootstrap.Value && others.Length == seeds.Length ? [] : others);
     }
 
     /// <summary>Returns the default data directory: a per-address directory under the working directory.</summary>

@@ -25,11 +25,12 @@ internal static class OwnAddress
                 new Failure(
                     FailureCode.Usage,
                     found.Length == 0
-                        ? "this machine has none of the addresses behind -c"
-                        : $"this machine has {found.Length} of the addresses behind -c, and runs one node by this command"
+                        ? "none of the addresses in -c belongs to this machine"
+                        : $"{found.Length} of the addresses in -c belong to this machine, but this command "
+                            + "runs only one node"
                 )
                 {
-                    Facts = ["the address of this machine can stand in front of the program's name"],
+                    Facts = ["specify this node's address as the first argument of graft run"],
                     Hints =
                     [
                         $"graft run {(found.Length == 0 ? "HOST:PORT" : found[0])} -c {string.Join(',', listed)} ...",

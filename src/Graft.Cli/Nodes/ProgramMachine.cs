@@ -6,14 +6,15 @@ namespace Graft.Cli;
 /// <summary>An external program that replaces SQLite as the state machine.</summary>
 /// <param name="Path">The program's path.</param>
 /// <param name="Staying">
-/// Whether the program keeps running and exchanges JSON lines. Otherwise it runs once per command or query.
+/// True if the program keeps running and exchanges JSON lines, or false if a new process runs for each command or
+/// query.
 /// </param>
 internal sealed record ProgramMachine(string Path, bool Staying)
 {
     // A marker file in the data directory, which records that the log was written for this state machine.
     private const string MarkerFile = "program";
 
-    // The first byte of every database request. Text typed by users never starts with it.
+    // The first byte of every database request. Text typed by users never starts with this byte.
     private const byte OfDatabase = 1;
 
     /// <summary>Creates the state machine.</summary>
@@ -29,7 +30,10 @@ internal sealed record ProgramMachine(string Path, bool Staying)
         return Staying ? ExternalStateMachine.LongLived(Path, options) : ExternalStateMachine.Once(Path, options);
     }
 
-    /// <summary>Locates the program up front, because a node only does so when it has something to apply.</summary>
+    /// <summary>
+    /// Locates the program at startup. Otherwise a missing program would go unnoticed until the first command is
+    /// applied.
+    /// </summary>
     /// <exception cref="FailureException">The program is missing or not executable.</exception>
     internal static ProgramMachine Find(string path, bool staying, string source)
     {
@@ -43,7 +47,7 @@ internal sealed record ProgramMachine(string Path, bool Staying)
         if (found is null || !File.Exists(found))
         {
             throw Failure.Usage(
-                $"{source}: there is no program '{path}'; expected its path, or its name if it is in PATH"
+                $"{source}: program '{path}' not found; specify a path, or the name of a program in PATH"
             );
         }
 
@@ -55,7 +59,7 @@ internal sealed record ProgramMachine(string Path, bool Staying)
             ) == 0
         )
         {
-            throw Failure.Usage($"{source}: '{path}' can't be executed", $"chmod +x {path}");
+            throw Failure.Usage($"{source}: '{path}' is not executable", $"chmod +x {path}");
         }
 
         return new ProgramMachine(found, staying);
@@ -64,31 +68,36 @@ internal sealed record ProgramMachine(string Path, bool Staying)
     /// <summary>Refuses to start a node whose log was written for a different kind of state machine.</summary>
     internal static void EnsureSameKind(string data, ProgramMachine? program)
     {
-        string note = System.IO.Path.Join(data, MarkerFile);
-        if (program is null && File.Exists(note))
+        string marker = System.IO.Path.Join(data, MarkerFile);
+        if (program is null && File.Exists(marker))
         {
-            string name = File.ReadAllText(note).Trim();
+            string name = File.ReadAllText(marker).Trim();
             throw new FailureException(
-                new Failure(FailureCode.Refused, "this node's state machine is a program, and none was named")
+                new Failure(
+                    FailureCode.Refused,
+                    "this node's state machine is an external program, but --fsm was not specified"
+                )
                 {
-                    Facts = [$"it was {name}"],
+                    Facts = [$"the node last ran with {name}"],
                     Hints = [$"graft start --fsm {name}"],
                 }
             );
         }
 
-        if (program is not null && !File.Exists(note) && Directory.Exists(System.IO.Path.Join(data, "sqlite")))
+        if (program is not null && !File.Exists(marker) && Directory.Exists(System.IO.Path.Join(data, "sqlite")))
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"{data} holds a node whose state machine is SQLite")
+                new Failure(FailureCode.Refused, $"{data} belongs to a node whose state machine is SQLite")
                 {
-                    Facts = ["a program can't go on from there; --data names another directory for it"],
+                    Facts = ["an external program can't use this data; specify a different directory with --data"],
                 }
             );
         }
     }
 
-    /// <summary>Writes the marker file that tells later starts which state machine the log is for.</summary>
+    /// <summary>
+    /// Writes the marker file that records, for later starts, which state machine the log belongs to.
+    /// </summary>
     internal Task WriteMarkerAsync(string data) =>
         NewFile.ReplaceAsync(System.IO.Path.Join(data, MarkerFile), $"{Path}\n");
 

@@ -16,11 +16,11 @@ internal static class RqliteDirectory
         if (File.Exists(Path.Join(path, Log)))
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"{path} holds a node of rqlite")
+                new Failure(FailureCode.Refused, $"{path} is an rqlite data directory")
                 {
                     Facts =
                     [
-                        $"{Log} in it is rqlite's log, which graft can't read",
+                        $"the directory contains rqlite's log, {Log}, which graft can't read",
                         "take a backup from rqlite, start graft in another directory, and restore the backup",
                     ],
                     Hints =

@@ -3,10 +3,10 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>Checks which kind of state machine a cluster uses before a node joins it.</summary>
+/// <summary>Checks which kind of state machine a cluster uses, before a new node joins.</summary>
 /// <remarks>
-/// Two kinds in one cluster would return different results without either noticing. So a node that gets no response
-/// retries rather than joining.
+/// Two kinds of state machine in one cluster would silently return different results. A node that gets no response
+/// therefore retries rather than joining.
 /// </remarks>
 internal static class StateMachineCheck
 {
@@ -16,8 +16,7 @@ internal static class StateMachineCheck
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Returns once the cluster confirms that it uses the same kind of state machine as this node, or refuses the
-    /// query.
+    /// Returns once the cluster is confirmed to use the same kind of state machine as this node, or rejects the query.
     /// </summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="start">This node's configuration.</param>
@@ -36,7 +35,7 @@ internal static class StateMachineCheck
         {
             if (await QueryAsync(run, member, cancellation) is not { } answer)
             {
-                // Startup will hit the same refusal, and report it in more detail.
+                // Startup will be rejected for the same reason, and reports the error in more detail.
                 return;
             }
 
@@ -44,7 +43,7 @@ internal static class StateMachineCheck
         }
         catch (OperationCanceledException)
         {
-            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted before the node was up"));
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted before the node started"));
         }
 
         if (isProgram != start.Program is not null)
@@ -53,8 +52,8 @@ internal static class StateMachineCheck
                 new Failure(
                     FailureCode.Refused,
                     isProgram
-                        ? "that cluster's state machine is a program, and none was named"
-                        : "that cluster's state machine is SQLite, and a program was named"
+                        ? "the cluster's state machine is an external program, but --fsm was not specified"
+                        : "the cluster's state machine is SQLite, but --fsm was specified"
                 )
                 {
                     Hints =
@@ -72,18 +71,18 @@ internal static class StateMachineCheck
     private static async Task<bool?> QueryAsync(Invocation run, NodeAddress member, CancellationToken cancellation)
     {
         await using var connection = new Connection(run.ForTarget(member.ToString(), isSameCluster: true));
-        var said = new HashSet<string>(StringComparer.Ordinal);
-        for (TimeSpan patience = InitialTimeout; ; patience = patience * 2 < MaxTimeout ? patience * 2 : MaxTimeout)
+        var reported = new HashSet<string>(StringComparer.Ordinal);
+        for (TimeSpan timeout = InitialTimeout; ; timeout = timeout * 2 < MaxTimeout ? timeout * 2 : MaxTimeout)
         {
             try
             {
-                QueryResult asked = await connection.Client.QueryAsync(
+                QueryResult result = await connection.Client.QueryAsync(
                     SqlWire.Encode(new SqlQuery([])),
                     ReadConsistency.Local,
-                    patience,
+                    timeout,
                     cancellation
                 );
-                return MachineAnswer.OfProgram(asked.Answer) is not null;
+                return StateMachineResponse.OfProgram(result.Answer) is not null;
             }
             catch (GraftException refused)
                 when (refused
@@ -96,17 +95,20 @@ internal static class StateMachineCheck
             catch (QueryFailedException other)
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Refused, "that cluster's state machine is neither SQLite nor a program")
+                    new Failure(
+                        FailureCode.Refused,
+                        "the cluster's state machine is neither SQLite nor an external program"
+                    )
                     {
                         Facts = [other.Message],
                     }
                 );
             }
-            catch (GraftException unanswered)
+            catch (GraftException exception)
             {
-                if (said.Add(unanswered.Message))
+                if (reported.Add(exception.Message))
                 {
-                    run.Inform($"waiting for the cluster: {unanswered.Message}");
+                    run.Inform($"waiting for the cluster: {exception.Message}");
                 }
             }
 

@@ -10,8 +10,8 @@ internal enum OutputFormat
     Json,
 
     /// <summary>
-    /// One JSON object per row, each on its own line. Other output is the same as for <see cref="Json"/>, which is also
-    /// a single line.
+    /// One JSON object per row, one row per line. Other output is the same as for <see cref="Json"/>, which is also a
+    /// single line.
     /// </summary>
     Jsonl,
     Csv,

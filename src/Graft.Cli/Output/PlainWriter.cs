@@ -3,12 +3,12 @@ using System.Text;
 namespace Graft.Cli;
 
 /// <summary>
-/// A writer that sanitizes text with <see cref="PlainText"/> before passing it to a terminal. Each write must end on a
-/// character boundary.
+/// A writer that sanitizes text for a terminal with <see cref="PlainText"/>. Each write must end on a character
+/// boundary.
 /// </summary>
 internal sealed class PlainWriter : TextWriter
 {
-#pragma warning disable CA2213 // Owned by the command, which keeps using it.
+#pragma warning disable CA2213 // Owned by the command, which outlives this writer.
     private readonly TextWriter _terminal;
 #pragma warning restore CA2213
 

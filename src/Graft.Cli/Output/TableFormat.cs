@@ -4,7 +4,9 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>Options for printing lists and rows: CSV or table, the columns, and the available space.</summary>
-/// <param name="Format">Any format other than CSV prints a table here. Each command writes its own JSON.</param>
+/// <param name="Format">
+/// The output format. Formats other than CSV print a table here, because each command writes JSON separately.
+/// </param>
 /// <param name="HasHeader">Whether to print the column names first.</param>
 /// <param name="Columns">The requested columns, in order, or empty for as many as fit.</param>
 /// <param name="Screen">Returns the terminal size, or null if the output is not a terminal and need not fit.</param>
@@ -126,7 +128,7 @@ internal sealed record TableFormat(
         return found >= 0
             ? found
             : throw new FailureException(
-                new Failure(FailureCode.Usage, $"--columns: there is no column '{typed}'")
+                new Failure(FailureCode.Usage, $"--columns: unknown column '{typed}'")
                 {
                     Facts = [$"columns: {string.Join(", ", names.Select(static name => name.Replace(' ', '-')))}"],
                 }

@@ -11,8 +11,8 @@ internal sealed record Terminal
 
     /// <summary>Standard input, as text.</summary>
     /// <remarks>
-    /// The console's reader is opened lazily, because opening it initializes the terminal, which would slow down
-    /// commands that read no input.
+    /// The console's reader is opened lazily, because that initializes the terminal, which would slow down commands
+    /// that read no input.
     /// </remarks>
     /// <exception cref="DecoderFallbackException">
     /// Piped input is not valid UTF-8. The console's own reader would silently substitute replacement characters.
@@ -39,12 +39,12 @@ internal sealed record Terminal
     internal bool IsErrorTerminal { get; init; }
 
     /// <summary>Whether to use colors, or null to decide from the environment and the terminal.</summary>
-    internal bool? HasColours { get; init; }
+    internal bool? UseColor { get; init; }
 
     /// <summary>Returns the size of the output terminal, or null if the output is redirected.</summary>
     internal Func<(int Width, int Height)?> Screen { get; init; } = static () => null;
 
-    /// <summary>Returns an environment variable, or null if it isn't set.</summary>
+    /// <summary>Returns the value of an environment variable, or null if unset.</summary>
     internal required Func<string, string?> Variable { get; init; }
 
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed record Terminal
     internal Func<IReadOnlyList<SqlStatement>, CancellationToken, Task<SqlAnswer>>? Transaction { get; init; }
 
     /// <summary>
-    /// The name that the command was invoked as, for suggested commands: <c>graft</c>, or the script that started it.
+    /// The name that the command was invoked as, for suggested commands: <c>graft</c>, or the name of a wrapper script.
     /// </summary>
     internal string Name => Variable("GRAFT_NAME") is { Length: > 0 } name ? name : "graft";
 
@@ -86,8 +86,8 @@ internal sealed record Terminal
     }
 
     /// <summary>
-    /// The writer for user data. A file receives the data unchanged, and a terminal receives it with control characters
-    /// neutralized.
+    /// The writer for user data. Data is written unchanged to a file, and with control characters neutralized to a
+    /// terminal.
     /// </summary>
     internal TextWriter Data => IsOutputTerminal ? new PlainWriter(Out) : Out;
 
@@ -100,14 +100,14 @@ internal sealed record Terminal
 
     // Follows the conventions of https://no-color.org and https://bixense.com/clicolors.
     private bool ShowsColours(bool isTerminal) =>
-        HasColours
+        UseColor
         ?? (
             string.IsNullOrEmpty(Variable("NO_COLOR"))
             && (Variable("CLICOLOR_FORCE") is not (null or "" or "0") || (isTerminal && Variable("TERM") != "dumb"))
         );
 
     // The console's stream ignores a closed pipe, so a streaming command would run forever. Use a FileStream for pipes
-    // only: a redirected file's offset is shared with the next writer, and a FileStream wouldn't advance it.
+    // only: a redirected file's offset is shared with the next writer, and a FileStream wouldn't advance that offset.
     private static Stream OpenOutput() =>
         !OperatingSystem.IsWindows()
         && Console.IsOutputRedirected

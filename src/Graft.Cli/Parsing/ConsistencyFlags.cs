@@ -10,7 +10,7 @@ internal static class ConsistencyFlags
     {
         if ((name is null ? 0 : 1) + (age is null ? 0 : 1) + (index is null ? 0 : 1) > 1)
         {
-            throw Failure.Usage("--consistency, --max-staleness and --at-least exclude each other");
+            throw Failure.Usage("--consistency, --max-staleness and --at-least are mutually exclusive");
         }
 
         if (age is not null)
@@ -23,7 +23,7 @@ internal static class ConsistencyFlags
             string digits = index.Replace(",", "", StringComparison.Ordinal);
             return ulong.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out ulong at)
                 ? ReadConsistency.AtLeast(new LogIndex(at))
-                : throw Failure.Usage($"--at-least: expected the index of a write, found '{index}'");
+                : throw Failure.Usage($"--at-least: expected the log index of a write, found '{index}'");
         }
 
         return name switch

@@ -20,5 +20,5 @@ internal static class EntryNumber
         )
         && index > 0
             ? new LogIndex(index)
-        : throw Failure.Usage($"{source}: expected the index of an entry, found '{text}'");
+        : throw Failure.Usage($"{source}: expected a log index of 1 or more, found '{text}'");
 }

@@ -5,8 +5,8 @@ namespace Graft.Cli;
 /// <summary>The flags that every command has.</summary>
 internal sealed class Globals
 {
-    // --cluster is repeatable, so completion treats the next word as another value for it and would otherwise offer
-    // nothing.
+    // --cluster is repeatable, so tab completion treats the next word as another address and would offer nothing. Offer
+    // the command's own completions there.
     internal Globals()
     {
         Cluster.CompletionSources.Add(static context =>
@@ -19,7 +19,8 @@ internal sealed class Globals
         new("--cluster", "-c")
         {
             Description =
-                $"Any node of the cluster; several with commas (default {SeedList.Default}, or GRAFT_CLUSTER)",
+                $"Address of any cluster node, or a comma-separated list (default {SeedList.Default}, or "
+                + "GRAFT_CLUSTER)",
             HelpName = "host:port",
             Recursive = true,
         };
@@ -28,7 +29,7 @@ internal sealed class Globals
         Choice(
             "--output",
             "-o",
-            "How to print results; wide has all columns, sheet is CSV for spreadsheets (or GRAFT_OUTPUT)",
+            "Output format; wide shows all columns, sheet is CSV for spreadsheets (or GRAFT_OUTPUT)",
             "table",
             "wide",
             "json",
@@ -38,9 +39,13 @@ internal sealed class Globals
         );
 
     internal Option<bool> Json { get; } =
-        new("--json") { Description = "The same as -o json. Errors are one line of JSON too", Recursive = true };
+        new("--json")
+        {
+            Description = "Same as -o json. Errors are also printed as one line of JSON",
+            Recursive = true,
+        };
 
-    internal Option<bool> Csv { get; } = new("--csv") { Description = "The same as -o csv", Recursive = true };
+    internal Option<bool> Csv { get; } = new("--csv") { Description = "Same as -o csv", Recursive = true };
 
     internal Option<string?> Columns { get; } =
         new("--columns")
@@ -51,27 +56,27 @@ internal sealed class Globals
         };
 
     internal Option<bool> NoHeader { get; } =
-        new("--no-header") { Description = "Don't print the names of the columns", Recursive = true };
+        new("--no-header") { Description = "Don't print column names", Recursive = true };
 
     internal Option<bool> Quiet { get; } =
-        new("--quiet", "-q") { Description = "Print results only, no advice", Recursive = true };
+        new("--quiet", "-q") { Description = "Print only results, without hints or progress", Recursive = true };
 
     internal Option<string?> Timeout { get; } =
         new("--timeout")
         {
-            Description = "How long the whole command may take: 500ms, 5s, 1m (default 5s, or GRAFT_TIMEOUT)",
+            Description = "Timeout for the whole command, such as 500ms, 5s or 1m (default 5s, or GRAFT_TIMEOUT)",
             HelpName = "time",
             Recursive = true,
         };
 
     internal Option<bool> NoInput { get; } =
-        new("--no-input") { Description = "Never ask. A command that needs an answer fails instead", Recursive = true };
+        new("--no-input") { Description = "Never prompt. A command that needs input fails instead", Recursive = true };
 
     internal Option<string?> Colour { get; } =
         Choice(
             "--color",
             null,
-            "Use colours (default auto: at a terminal, unless NO_COLOR is set)",
+            "When to use color (default auto: on a terminal, unless NO_COLOR is set)",
             "auto",
             "always",
             "never"
@@ -80,7 +85,7 @@ internal sealed class Globals
     internal Option<string?> Context { get; } =
         new("--context")
         {
-            Description = "Use a cluster and a login that graft config set-context has saved",
+            Description = "Use the cluster and credentials saved by graft config set-context",
             HelpName = "name",
             Recursive = true,
         };
@@ -88,7 +93,7 @@ internal sealed class Globals
     internal Option<string?> Config { get; } =
         new("--config")
         {
-            Description = "Read this configuration file and no other (or GRAFT_CONFIG)",
+            Description = "Read only this configuration file (or GRAFT_CONFIG)",
             HelpName = "path",
             Recursive = true,
         };
@@ -114,7 +119,7 @@ internal sealed class Globals
             IsInputTerminal = terminal.IsInputTerminal && !IsNonInteractive(typed, terminal),
 
             // Read the tokens directly, because GetValue fails for a flag that was given without a value.
-            HasColours = (
+            UseColor = (
                 typed.GetResult(Colour)?.Tokens is [.., var colour]
                     ? colour.Value
                     : terminal.Variable(SettingCatalog.Colour.Variable)

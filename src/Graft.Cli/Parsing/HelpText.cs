@@ -75,7 +75,7 @@ internal static class HelpText
         Rows(text, "Commands", command.Subcommands.Select(each => (each.Name, each.Description ?? "")), 14);
         Rows(text, "Arguments", command.Arguments.Select(each => (each.Name, each.Description ?? "")), Column);
         Rows(text, "Flags", FlagsOf(command.Options), Column);
-        text.Append("\n\"graft help\" lists the flags that every command has.\n");
+        text.Append("\n\"graft help\" lists the global flags.\n");
     }
 
     private static IEnumerable<(string, string)> FlagsOf(IEnumerable<Option> options) =>

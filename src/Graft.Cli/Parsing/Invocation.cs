@@ -6,12 +6,13 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>One run of a command: its parsed arguments, terminal and target cluster.</summary>
+/// <summary>One run of a command, with the parsed arguments, the terminal and the target cluster.</summary>
 internal sealed class Invocation
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
 
-    // Long enough for a node that was started at the same time. Users can wait longer with --timeout.
+    // Long enough to wait for a node that was started at the same time as this command. Users can wait longer with
+    // --timeout.
     private static readonly TimeSpan DefaultOutageTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(24);
 
@@ -73,7 +74,7 @@ internal sealed class Invocation
 
     internal ParseResult Typed { get; }
 
-    /// <summary>The terminal. Its variables also include the settings from configuration files.</summary>
+    /// <summary>The terminal. Variable lookups also return settings from configuration files.</summary>
     internal Terminal Terminal { get; }
 
     internal Settings Settings { get; }
@@ -97,7 +98,8 @@ internal sealed class Invocation
     internal TimeSpan Timeout { get; }
 
     /// <summary>
-    /// The time limit for commands that otherwise run until Ctrl+C. Only an explicit <c>--timeout</c> sets it.
+    /// The time limit for commands that otherwise run until Ctrl+C. Infinite unless <c>--timeout</c> is passed
+    /// explicitly.
     /// </summary>
     internal TimeSpan EndsAfter { get; } = System.Threading.Timeout.InfiniteTimeSpan;
 
@@ -116,12 +118,12 @@ internal sealed class Invocation
     /// The TLS options for a call. Checks that the files exist, so that the call isn't retried pointlessly.
     /// </summary>
     /// <exception cref="FailureException">A specified file doesn't exist.</exception>
-    internal TlsOptions? TlsOfCalls =>
+    internal TlsOptions? TlsForCalls =>
         new[] { Tls?.AuthorityPath, Tls?.CertificatePath, Tls?.KeyPath }.FirstOrDefault(static path =>
             path is not null && !File.Exists(path)
         )
             is { } missing
-            ? throw Failure.Usage($"there is no file '{missing}' with a certificate or a key", "graft config explain")
+            ? throw Failure.Usage($"certificate or key file '{missing}' not found", "graft config explain")
             : Tls;
 
     /// <summary>The credentials, or null if none were specified. The first access may prompt for a password.</summary>
@@ -150,11 +152,11 @@ internal sealed class Invocation
     internal static TimeSpan ReadDuration(string text, string source) =>
         Durations.TryParse(text, out TimeSpan length) && length > TimeSpan.Zero && length <= TimeoutMax
             ? length
-            : throw Failure.Usage($"{source}: expected a time such as 500ms, 5s or 1m, found '{text}'");
+            : throw Failure.Usage($"{source}: expected a duration such as 500ms, 5s or 1m, found '{text}'");
 
     /// <summary>
-    /// Returns a setting's value from its flag, or else from an environment variable or configuration file. Null if it
-    /// isn't set.
+    /// Returns a setting's value from the flag, or else from an environment variable or configuration file. Returns
+    /// null if the setting has no value.
     /// </summary>
     internal string? Text(Option<string?> flag, Setting setting) =>
         Typed.GetValue(flag) ?? (Terminal.Variable(setting.Variable) is { Length: > 0 } text ? text : null);
@@ -167,7 +169,7 @@ internal sealed class Invocation
             : null;
 
     /// <summary>
-    /// Returns a Boolean setting from its flag, or else from an environment variable or configuration file.
+    /// Returns a Boolean setting from the flag, or else from an environment variable or configuration file.
     /// </summary>
     internal bool IsOn(Option<bool> flag, Setting setting) =>
         Typed.GetResult(flag) is { Implicit: false }
@@ -215,7 +217,7 @@ internal sealed class Invocation
     }
 
     /// <summary>
-    /// Creates an invocation for another target: an address, or a saved context with its own credentials.
+    /// Creates an invocation for another target: an address, or a saved context, which has separate credentials.
     /// </summary>
     /// <param name="target">The address or context name.</param>
     /// <param name="isSameCluster">
@@ -243,8 +245,8 @@ internal sealed class Invocation
                     Array.Exists(SettingCatalog.All, setting => setting.Flag == option.Name && isWanted(setting))
                 )
                 .SelectMany(option =>
-                    Typed.GetResult(option) is { Implicit: false } said
-                        ? said.Tokens.Select(static token => token.Value).Prepend(option.Name)
+                    Typed.GetResult(option) is { Implicit: false } result
+                        ? result.Tokens.Select(static token => token.Value).Prepend(option.Name)
                         : []
                 ),
         ];
@@ -258,14 +260,14 @@ internal sealed class Invocation
         }
     }
 
-    // The error being reported may itself be an unreadable configuration file, or a flag without its value.
+    // Must not throw: the error being reported may be an unreadable configuration file, or a flag with a missing value.
     private static string? OutputOf(ParseResult typed, Globals globals, Terminal terminal)
     {
         try
         {
             return Settings.Of(typed, globals, terminal, Settings.UseOf(typed)).Find(SettingCatalog.Output)?.Value;
         }
-        catch (Exception unread) when (unread is FailureException or InvalidOperationException)
+        catch (Exception exception) when (exception is FailureException or InvalidOperationException)
         {
             return terminal.Variable(SettingCatalog.Output.Variable);
         }

@@ -6,7 +6,9 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>The flags and environment variables for authentication and TLS.</summary>
-/// <remarks>A flag takes precedence over its variable. A secret is read from the first line of its file.</remarks>
+/// <remarks>
+/// A flag takes precedence over the equivalent environment variable. A secret is read from the first line of a file.
+/// </remarks>
 internal sealed class LoginOptions
 {
     private const string TokenVariable = "GRAFT_TOKEN";
@@ -19,41 +21,46 @@ internal sealed class LoginOptions
 
     private readonly Option<string?> _user = Text(
         "--user",
-        "Log in as this user; the password comes from --password-file, GRAFT_PASSWORD or a prompt",
+        "Authenticate as this user; the password is read from --password-file, GRAFT_PASSWORD or a prompt",
         "name"
     );
-    private readonly Option<string?> _passwordFile = Text("--password-file", "File with the password", "path");
+    private readonly Option<string?> _passwordFile = Text("--password-file", "File containing the password", "path");
     private readonly Option<string?> _tokenFile = Text(
         "--token-file",
-        "Log in with the token in a file (or GRAFT_TOKEN)",
+        "Authenticate with the token in this file (or GRAFT_TOKEN)",
         "path"
     );
     private readonly Option<string?> _token = Text(
         "--token",
-        "Log in with a token; others on this machine can see it",
+        "Authenticate with a token; visible to other users of this machine",
         "token",
         isHidden: true
     );
     private readonly Option<string?> _secretFile = Text(
         "--secret-file",
-        "File with the cluster's secret: for graft start, or to log in without a user",
+        "File containing the cluster secret, for graft start or to authenticate without a user",
         "path"
     );
     private readonly Option<bool> _tls = new("--tls")
     {
-        Description = "Use TLS, and trust the authorities that the operating system trusts",
+        Description = "Use TLS, and trust the operating system's certificate authorities",
         Recursive = true,
     };
     private readonly Option<string?> _authority = Text(
         "--ca",
-        "Use TLS, and trust the authorities in this PEM file",
+        "Use TLS, and trust the CA certificates in this PEM file",
         "path",
         "--tls-ca"
     );
-    private readonly Option<string?> _certificate = Text("--cert", "Own certificate, PEM or PFX", "path", "--tls-cert");
+    private readonly Option<string?> _certificate = Text(
+        "--cert",
+        "TLS certificate to present, in PEM or PFX format",
+        "path",
+        "--tls-cert"
+    );
     private readonly Option<string?> _key = Text(
         "--key",
-        "Key of that certificate, if it's in another file",
+        "Private key for --cert, if stored in a separate file",
         "path",
         "--tls-key"
     );
@@ -83,7 +90,7 @@ internal sealed class LoginOptions
         string? key = Value(typed, terminal, _key, KeyVariable);
         if (key is not null && certificate is null)
         {
-            throw Failure.Usage("--key needs --cert: the certificate that the key belongs to");
+            throw Failure.Usage("--key requires --cert, the certificate that the key belongs to");
         }
 
         return
@@ -115,13 +122,14 @@ internal sealed class LoginOptions
         string? secretFile = typed.GetValue(_secretFile);
         if (new[] { user, token ?? tokenFile, secretFile }.Count(static each => each is not null) > 1)
         {
-            throw Failure.Usage("--user, --token-file and --secret-file exclude each other: one login is enough");
+            throw Failure.Usage("--user, --token-file and --secret-file are mutually exclusive; specify only one");
         }
 
         if (token is not null)
         {
             terminal.Error.WriteLine(
-                $"warning: others on this machine can see a token that is typed; use --token-file or {TokenVariable}"
+                "warning: a token on the command line is visible to other users of this machine; "
+                    + $"use --token-file or {TokenVariable}"
             );
         }
 
@@ -171,9 +179,9 @@ internal sealed class LoginOptions
         {
             return read();
         }
-        catch (ArgumentException wrong)
+        catch (ArgumentException exception)
         {
-            string message = ExceptionText.Of(wrong);
+            string message = ExceptionText.Of(exception);
             throw Failure.Usage($"{char.ToLowerInvariant(message[0])}{message[1..]}");
         }
     }
@@ -182,10 +190,8 @@ internal sealed class LoginOptions
         Value(typed, terminal, _passwordFile, "GRAFT_PASSWORD_FILE") is { } path
             ? SecretText.ReadFile(path)
             : SecretText.ReadVariable(terminal, "GRAFT_PASSWORD")
-                ?? SecretText.Prompt(terminal, $"Password of {user}: ")
-                ?? throw Failure.Usage(
-                    $"--user {user} needs a password: in the file of --password-file, or in GRAFT_PASSWORD"
-                );
+                ?? SecretText.Prompt(terminal, $"Password for {user}: ")
+                ?? throw Failure.Usage($"--user {user} requires a password; use --password-file or set GRAFT_PASSWORD");
 
     private static string? Value(ParseResult typed, Terminal terminal, Option<string?> option, string variable) =>
         typed.GetValue(option) ?? (terminal.Variable(variable) is { Length: > 0 } text ? text : null);

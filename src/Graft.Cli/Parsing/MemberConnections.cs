@@ -3,8 +3,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Caches one connection for each member that is queried directly. They are left to close at process exit, which is
-/// faster than closing each one.
+/// Caches one connection for each member that is queried directly. The connections stay open until the process exits,
+/// which is faster than closing each one.
 /// </summary>
 internal sealed class MemberConnections
 {
@@ -14,13 +14,13 @@ internal sealed class MemberConnections
     /// <summary>Returns the connection to a member, opening one if needed.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="node">The member's address.</param>
-    /// <param name="patience">The timeout for connecting, and for the handshake.</param>
+    /// <param name="timeout">The timeout for connecting, and for the handshake.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <exception cref="IOException">The member is unreachable, or rejects the credentials.</exception>
     internal async Task<CallConnection> OpenAsync(
         Invocation run,
         NodeAddress node,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
@@ -39,10 +39,10 @@ internal sealed class MemberConnections
             new CallConnectionOptions
             {
                 Credential = run.Credential,
-                ConnectTimeout = patience,
-                HelloTimeout = patience,
+                ConnectTimeout = timeout,
+                HelloTimeout = timeout,
             },
-            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls }),
+            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls }),
             node,
             run.Terminal.Time,
             cancellation

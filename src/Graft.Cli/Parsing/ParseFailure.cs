@@ -45,7 +45,7 @@ internal static class ParseFailure
             {
                 return new Failure(
                     FailureCode.Usage,
-                    $"{path} needs one more argument: {missing.HelpName ?? missing.Name}"
+                    $"missing argument for {path}: {missing.HelpName ?? missing.Name}"
                 )
                 {
                     Facts = FactsOf(missing),
@@ -70,16 +70,21 @@ internal static class ParseFailure
             ? FlagsOf(parsed.CommandResult)
             : command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
         string[] near = Suggestions.For(unknown, known);
-        string what =
-            isFlag ? $"'{unknown}' is no flag of {path}"
+        string summary =
+            isFlag ? $"unknown flag '{unknown}' for {path}"
             : command.Subcommands.Count > 0 ? $"'{unknown}' is not a {path} command"
-            : $"'{unknown}' is one argument too many for {path}";
-        return new Failure(FailureCode.Usage, what)
+            : $"unexpected argument '{unknown}' for {path}";
+        return new Failure(FailureCode.Usage, summary)
         {
             Facts =
-                near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"]
+                unknown == "--host" && command.Name is not (VerbNames.Start or VerbNames.Run)
+                    ? ["to choose a node, use -c HOST:PORT"]
+                : unknown == "serve" && path == "graft" ? ["did you mean: start"]
+                : unknown == "set" && path == "graft config"
+                    ? ["did you mean: set-context, or graft configuration set for a cluster setting"]
+                : near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"]
                 : command.Arguments.Any(argument => argument.Name == "sql") && !isFlag
-                    ? ["put SQL in quotes, so that it's one argument"]
+                    ? ["put the SQL in quotes to pass it as a single argument"]
                 : [],
             Hints =
                 unknown == "join" ? ["graft start ADDRESS -c PEER", help]
@@ -110,13 +115,17 @@ internal static class ParseFailure
         symbol.Description is { Length: > 0 } meaning ? [$"{char.ToLowerInvariant(meaning[0])}{meaning[1..]}"] : [];
 
     private static Failure NeedsValue(ParseResult parsed, Option option, string typed) =>
-        new(FailureCode.Usage, $"{typed} needs a value{(option.HelpName is { Length: > 0 } value ? $": {value}" : "")}")
+        new(
+            FailureCode.Usage,
+            $"{typed} requires a value{(option.HelpName is { Length: > 0 } value ? $": {value}" : "")}"
+        )
         {
             Facts = FactsOf(option),
             Hints = [HelpOn(parsed.CommandResult)],
         };
 
-    // Finds a flag that has another flag in place of its value. To pass such a value on purpose, use --flag=value.
+    // Finds a flag that requires a value but is followed by another flag. To pass such a value on purpose, use
+    // --flag=value.
     private static (Option Option, string Typed)? FindFlagBeforeFlag(IReadOnlyList<string> typed, ParseResult parsed)
     {
         Option[] options = [.. OptionsOf(parsed.CommandResult)];
@@ -138,7 +147,7 @@ internal static class ParseFailure
             Array.Find(options, option => option.Name == word || option.Aliases.Contains(word));
     }
 
-    // Finds a flag at the end of the line that lacks its value.
+    // Finds a flag that requires a value but is the last argument.
     private static Option? FindBareFlag(ParseResult parsed) =>
         OptionsOf(parsed.CommandResult)
             .FirstOrDefault(option =>

@@ -16,10 +16,10 @@ internal static class SecretText
                 .FirstOrDefault(static line => line.Length > 0 && line != "*" && !line.StartsWith('#'))
                 ?? throw Failure.Usage($"the file '{path}' is empty");
         }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or FormatException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Usage, $"the file '{path}' can't be read") { Facts = [unreadable.Message] }
+                new Failure(FailureCode.Usage, $"can't read the file '{path}'") { Facts = [exception.Message] }
             );
         }
     }
@@ -28,12 +28,12 @@ internal static class SecretText
     internal static bool HasWildcard(string path) => ReadLines(path).Contains("*");
 
     /// <summary>Reads a password from an environment variable or the configuration file.</summary>
-    /// <returns>Null if it isn't set.</returns>
+    /// <returns>Null if no password is set.</returns>
     /// <exception cref="FailureException">The value was not valid UTF-8.</exception>
     internal static string? ReadVariable(Terminal terminal, string name) =>
         terminal.Variable(name) is { Length: > 0 } text ? EnsureValidUtf8(text, terminal.SourceOf(name)) : null;
 
-    /// <summary>Prompts for a secret without echoing it.</summary>
+    /// <summary>Prompts for a secret, with echo turned off.</summary>
     /// <returns>Null if the input is not a terminal, or nothing was entered.</returns>
     internal static string? Prompt(Terminal terminal, string question)
     {
@@ -61,16 +61,16 @@ internal static class SecretText
         }
 
         terminal.Error.WriteLine();
-        return text.Length > 0 ? EnsureValidUtf8(text.ToString(), "what was typed") : null;
+        return text.Length > 0 ? EnsureValidUtf8(text.ToString(), "the input") : null;
     }
 
-    // .NET decodes environment variables and keys as UTF-8, and substitutes U+FFFD for invalid bytes.
+    // .NET decodes environment variables and keyboard input as UTF-8, and substitutes U+FFFD for invalid bytes.
     private static string EnsureValidUtf8(string text, string source) =>
         !text.Contains('\uFFFD', StringComparison.Ordinal)
             ? text
             : throw Failure.Usage(
-                $"{source} has letters that aren't UTF-8. Write the password into a file, save that as UTF-8, and name it "
-                    + "with --password-file, or with --new-password-file for a new one"
+                $"{source} is not valid UTF-8. Save the password in a UTF-8 file and use --password-file, or "
+                    + "--new-password-file for a new password"
             );
 
     private static string[] ReadLines(string path) =>

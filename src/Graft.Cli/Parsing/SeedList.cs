@@ -12,7 +12,7 @@ internal sealed record SeedList(ImmutableArray<NodeAddress> Addresses, string Or
     internal const string Default = "127.0.0.1:8080";
 
     private const string ByFlag = "from -c";
-    private const string ByDefault = "the default; -c or GRAFT_CLUSTER name another";
+    private const string ByDefault = "the default; override with -c or GRAFT_CLUSTER";
 
     internal NodeAddress First => Addresses[0];
 
@@ -22,7 +22,7 @@ internal sealed record SeedList(ImmutableArray<NodeAddress> Addresses, string Or
     internal bool IsDefault => Origin == ByDefault;
 
     /// <summary>
-    /// The suffix that a suggested command needs to target the same cluster, or empty if it needs none.
+    /// The suffix that makes a suggested command target the same cluster, or empty if no suffix is needed.
     /// </summary>
     internal string CommandSuffix => IsTyped ? $" -c {string.Join(',', Addresses)}" : "";
 
@@ -52,7 +52,10 @@ internal sealed record SeedList(ImmutableArray<NodeAddress> Addresses, string Or
             : throw new FailureException(
                 new Failure(FailureCode.Usage, $"{source}: expected <host>:<port>, found '{text}'")
                 {
-                    Facts = error.Length > 0 ? [error.TrimEnd('.')] : ["port 0 can't be called"],
+                    Facts =
+                        text.Contains("://", StringComparison.Ordinal) ? ["remove the URL scheme, such as http://"]
+                        : error.Length > 0 ? [error.TrimEnd('.')]
+                        : ["the port must not be 0"],
                 }
             );
 

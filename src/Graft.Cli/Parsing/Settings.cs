@@ -8,10 +8,10 @@ namespace Graft.Cli;
 /// the code that defines them.
 /// </summary>
 /// <remarks>
-/// The order of precedence is: a context named by a flag, the environment, a context selected in another way, and the
-/// files. A context is a cluster with its credentials, so while one is active, neither is taken from elsewhere in a
-/// file. If <c>-c</c> or its variable names another cluster, a context that no flag named is ignored, so that its token
-/// isn't sent to that cluster.
+/// The order of precedence is: a context selected with <c>--context</c>, the environment, a context selected in another
+/// way, and the files. A context defines a cluster and credentials, so while a context is active, the top-level cluster
+/// and credential settings in the files are ignored. If <c>-c</c> or <c>GRAFT_CLUSTER</c> specifies another cluster, a
+/// context applies only if selected with <c>--context</c>, so that the context's token isn't sent to the wrong cluster.
 /// </remarks>
 internal sealed class Settings
 {
@@ -34,7 +34,7 @@ internal sealed class Settings
         Dictionary<string, FoundSetting>? context = chosen is { Value.Length: > 0 } named
             ? Find(files, named, isExpected)
             : null;
-        if (flagContext is null && context is not null && IsElsewhere(context, flagCluster))
+        if (flagContext is null && context is not null && TargetsOtherCluster(context, flagCluster))
         {
             context = null;
         }
@@ -57,7 +57,7 @@ internal sealed class Settings
     /// <summary>The files that were read, highest precedence first.</summary>
     internal ImmutableArray<ConfigFile> Files { get; }
 
-    /// <summary>The active context and where it was selected, or null if there is none.</summary>
+    /// <summary>The active context and the source that selected the context, or null if none is active.</summary>
     internal FoundSetting? Context { get; }
 
     /// <summary>Loads the settings for one run of a command.</summary>
@@ -66,7 +66,7 @@ internal sealed class Settings
     {
         (string[] paths, bool isNamed) = ConfigFiles.Find(typed.GetValue(globals.Config), terminal, use);
 
-        // A command that edits the file may be creating it or fixing its content.
+        // For a command that edits the configuration file, the file or the context may not exist yet.
         bool isEdited = typed.CommandResult.Command.Name is VerbNames.UseContext or VerbNames.SetContext;
         ImmutableArray<ConfigFile> files =
         [
@@ -87,19 +87,19 @@ internal sealed class Settings
     internal static SettingUse UseOf(ParseResult typed) =>
         typed.CommandResult.Command.Name is VerbNames.Start or VerbNames.Run ? SettingUse.Nodes : SettingUse.Commands;
 
-    /// <summary>Returns a setting's effective value, or null if it isn't set.</summary>
+    /// <summary>Returns a setting's effective value, or null if no source has one.</summary>
     internal FoundSetting? Find(Setting setting)
     {
-        foreach (Func<Setting, FoundSetting?> place in _sources)
+        foreach (Func<Setting, FoundSetting?> source in _sources)
         {
-            if (place(setting) is { } found)
+            if (source(setting) is { } found)
             {
                 return found;
             }
 
             if (
                 setting.Group != SettingGroup.Single
-                && SettingCatalog.All.Any(other => other.Group == setting.Group && place(other) is not null)
+                && SettingCatalog.All.Any(other => other.Group == setting.Group && source(other) is not null)
             )
             {
                 return null;
@@ -189,17 +189,17 @@ internal sealed class Settings
 
         string[] known = [.. files.SelectMany(static file => file.Contexts.Keys).Order(StringComparer.Ordinal)];
         throw new FailureException(
-            new Failure(FailureCode.Usage, $"{named.Source}: there is no context '{named.Value}'")
+            new Failure(FailureCode.Usage, $"{named.Source}: context '{named.Value}' not found")
             {
-                Facts = [known.Length > 0 ? $"contexts: {string.Join(", ", known)}" : "there is none yet"],
+                Facts = [known.Length > 0 ? $"contexts: {string.Join(", ", known)}" : "no contexts are defined"],
                 Hints = [$"graft config set-context {named.Value} -c HOST:PORT"],
             }
         );
     }
 
-    // An address that the context doesn't list may still belong to the same cluster. In that case, the user must also
-    // pass --context.
-    private bool IsElsewhere(Dictionary<string, FoundSetting> context, IReadOnlyCollection<string> flagCluster)
+    // Whether the user specified an address that the context doesn't list. Such an address may still belong to the same
+    // cluster, in which case the user must also pass --context.
+    private bool TargetsOtherCluster(Dictionary<string, FoundSetting> context, IReadOnlyCollection<string> flagCluster)
     {
         string[] named =
             flagCluster.Count > 0 ? [.. flagCluster]

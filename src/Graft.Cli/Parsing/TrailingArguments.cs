@@ -20,7 +20,7 @@ internal static class TrailingArguments
     /// <summary>Splits the words at the <c>--</c>.</summary>
     /// <param name="typed">The parsed command line.</param>
     /// <param name="words">The argument that captured all words.</param>
-    /// <returns>The words before the <c>--</c>, and the command, which is empty if there is no <c>--</c>.</returns>
+    /// <returns>The words before the <c>--</c>, and the command. Without a <c>--</c>, the command is empty.</returns>
     internal static (string[] Before, string[] Command) Split(ParseResult typed, Argument<string[]> words)
     {
         string[] all = typed.GetValue(words) ?? [];
@@ -30,7 +30,7 @@ internal static class TrailingArguments
             mark++;
         }
 
-        int behind = Math.Max(0, typed.Tokens.Count - mark - 1);
-        return (all[..^behind], all[^behind..]);
+        int commandLength = Math.Max(0, typed.Tokens.Count - mark - 1);
+        return (all[..^commandLength], all[^commandLength..]);
     }
 }

@@ -40,10 +40,12 @@ internal static class WordFlags
             }
 
             string? fact =
-                isStart && RqliteFlags.All.TryGetValue(word, out string? here) ? $"rqlite's {flag} is here: {here}"
+                isStart && RqliteFlags.All.TryGetValue(word, out string? equivalent)
+                    ? $"rqlite flag {flag}; graft equivalent: {equivalent}"
                 : flag.StartsWith("--", StringComparison.Ordinal) ? null
-                : known.Contains($"--{word}") ? $"it has two hyphens: --{word}"
-                : flag.StartsWith(Help, StringComparison.Ordinal) ? "a flag of more than one letter has two hyphens"
+                : known.Contains($"--{word}") ? $"use two hyphens: --{word}"
+                : flag.StartsWith(Help, StringComparison.Ordinal)
+                    ? "flags longer than one letter must start with two hyphens"
                 : null;
             if (fact is not null)
             {
@@ -55,7 +57,7 @@ internal static class WordFlags
 
         return first is null
             ? null
-            : new Failure(FailureCode.Usage, $"'{first}' is no flag of {ParseFailure.PathOf(parsed.CommandResult)}")
+            : new Failure(FailureCode.Usage, $"unknown flag '{first}' for {ParseFailure.PathOf(parsed.CommandResult)}")
             {
                 Facts = [.. facts],
                 Hints = [isOfRqlite ? "graft help from-rqlite" : ParseFailure.HelpOn(parsed.CommandResult)],

@@ -15,7 +15,7 @@ internal static class AnswerText
         {
             text.Append(
                 text.Length > 0 ? "\n"
-                : shape.IsForSheet ? CsvText.SheetMark
+                : shape.IsForSheet ? CsvText.SheetByteOrderMark
                 : ""
             );
             text.Append(
@@ -76,7 +76,7 @@ internal static class AnswerText
                 json.WriteNumber("code", failure.Code);
                 break;
             default:
-                throw new InvalidOperationException($"There is no result of type {result.GetType()}.");
+                throw new InvalidOperationException($"Unexpected result type {result.GetType()}.");
         }
     }
 }

@@ -16,6 +16,6 @@ internal static class CertificateExpiry
     internal static string Describe(NodeVitals own)
     {
         string day = own.CertificateExpires!.Value.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-        return $"{(Left(own) > TimeSpan.Zero ? "ends" : "has ended")} on {day}";
+        return $"{(Left(own) > TimeSpan.Zero ? "expires" : "expired")} on {day}";
     }
 }

@@ -21,7 +21,8 @@ internal static class HealthFormatter
             .. leader.CommitMedian is { } median
                 ?
                 [
-                    $"commit p50 {Milliseconds(median)}{(leader.CommitSlow is { } slow ? $", p99 {Milliseconds(slow)}" : "")}",
+                    "commit p50 "
+                        + $"{Milliseconds(median)}{(leader.CommitSlow is { } slow ? $", p99 {Milliseconds(slow)}" : "")}",
                 ]
                 : Array.Empty<string>(),
         ];
@@ -30,11 +31,11 @@ internal static class HealthFormatter
             .. leader.DatabaseBytes is { } database ? [$"database {Words.Bytes(database)}"] : Array.Empty<string>(),
             .. leader.LogBytes is { } log ? [$"log {Words.Bytes(log)}"] : Array.Empty<string>(),
             vitals.BackupAge is { } age ? $"last backup {Durations.Roughly(age)} ago"
-            // Each node only knows about the backups that it served itself.
-            : view.Members.All(member => ClusterHealth.IsUp(view, member)) ? "no backup known"
-            : "no backup known to the nodes that answer",
+            // Each node only knows about the backups that were downloaded from that node.
+            : view.Members.All(member => ClusterHealth.IsUp(view, member)) ? "no backup recorded"
+            : "no backup recorded on the reachable nodes",
             .. leader.Archive.Length > 0 && OfProgram(view, vitals).Length == 0
-                ? [$"archive {Durations.Format(leader.ArchiveBehind ?? default)} behind"]
+                ? [$"archive lag {Durations.Format(leader.ArchiveBehind ?? default)}"]
                 : Array.Empty<string>(),
             .. leader.TimeZone is "" or "UTC" ? Array.Empty<string>() : [$"time zone {leader.TimeZone}"],
             .. leader.DropTableCascade == true ? [$"{DropTableCascade.Key} on"] : Array.Empty<string>(),
@@ -46,7 +47,7 @@ internal static class HealthFormatter
             + OfCopies(leader);
     }
 
-    // Each node reports its conflicts in the form "todo 3, person 1".
+    // Sums the transaction conflicts per table. Each node reports conflicts in the form "todo 3, person 1".
     private static IEnumerable<string> TablesOf(NodeVitals[] nodes)
     {
         var conflicts = new SortedDictionary<string, long>(StringComparer.Ordinal);
@@ -85,22 +86,23 @@ internal static class HealthFormatter
                 ? "transactions 0 open"
                 : $"transactions {Words.Number(open)} open, oldest {Durations.Roughly(oldest)}",
             .. nodes.Sum(static node => node.TransactionBytes ?? 0) is > 0 and var bytes
-                ? [$"{Words.Bytes(bytes)} kept for them"]
+                ? [$"{Words.Bytes(bytes)} retained"]
                 : Array.Empty<string>(),
             $"{Words.Number(committed)} committed",
-            conflicts == 0 ? "no conflicts" : $"{Words.Number(conflicts)} in conflict ({tables})",
+            conflicts == 0 ? "no conflicts" : $"{Words.Count(conflicts, "conflict")} ({tables})",
         ];
         return $"{string.Join("   ", words)}\n";
     }
 
-    // The application that graft run has on every machine and runs on one.
+    // Reports where the application is running. graft run is started on every machine, but runs the application on only
+    // one.
     private static string OfProgram(MembersView view, MemberHealth vitals)
     {
         MemberView[] with = [.. view.Members.Where(member => vitals.Find(member.Node)?.Program.Length > 0)];
         return with.Length == 0 ? ""
-            : with.FirstOrDefault(member => vitals.Find(member.Node)?.IsProgramUp == true) is { } place
-                ? $"program {PlainText.Of(vitals.Find(place.Node)!.Program)} runs on {NodeNames.Name(place)}\n"
-            : "program runs on no machine; graft doctor says why\n";
+            : with.FirstOrDefault(member => vitals.Find(member.Node)?.IsProgramUp == true) is { } host
+                ? $"application {PlainText.Of(vitals.Find(host.Node)!.Program)} is running on {NodeNames.Name(host)}\n"
+            : "application is not running on any node; run graft doctor for details\n";
     }
 
     private static string OfProgramFiles(MembersView view, MemberHealth vitals) =>
@@ -108,18 +110,19 @@ internal static class HealthFormatter
             from member in view.Members
             let count = vitals.Find(member.Node)?.ProgramUnreplicatedFiles ?? 0
             where count > 0
-            select $"{NodeNames.Name(member)} has {Words.Count(count, "database file")} with data that the cluster "
-                + "may lack; graft doctor says what to do\n"
+            select $"{NodeNames.Name(member)} has {Words.Count(count, "database file")} with data that may not be "
+                + "replicated; run graft doctor for details\n"
         );
 
-    // A witness stores no data, so it doesn't count as a copy.
+    // Witnesses store no data, so they don't count as copies.
     private static string OfCopies(NodeVitals leader) =>
         leader.MissingCopies is null or 0 ? ""
         : leader.IsSingleCopy == true
-            ? "single copy: the newest writes are in full on the leader alone; graft doctor says what that means\n"
+            ? "single copy: only the leader has a full copy of the latest writes; run graft doctor for details\n"
         : string.Create(
             CultureInfo.InvariantCulture,
-            $"too few copies: the newest writes are in full on {leader.FullCopies} nodes only; graft doctor says what that means\n"
+            $"too few copies: only {leader.FullCopies} nodes have a full copy of the latest writes; "
+                + $"run graft doctor for details\n"
         );
 
     /// <summary>Returns advice on urgent problems that shouldn't wait for <c>graft doctor</c>.</summary>
@@ -127,22 +130,25 @@ internal static class HealthFormatter
     {
         if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Trouble.Length > 0) is { } troubled)
         {
-            return $"next: {NodeNames.Name(troubled)} no longer applies writes, or has other data than the others; graft doctor says why\n";
+            return $"next: {NodeNames.Name(troubled)} has stopped applying writes, or has diverged from the other "
+                + "nodes; run graft doctor for details\n";
         }
 
-        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.ArchiveTrouble.Length > 0) is { } cut)
+        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.ArchiveTrouble.Length > 0) is { } failing)
         {
-            return $"next: {NodeNames.Name(cut)} can't use the archive; graft doctor says why\n";
+            return $"next: {NodeNames.Name(failing)} can't use the archive; run graft doctor for details\n";
         }
 
         if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Library.Length > 0) is { } waiting)
         {
-            return $"next: {NodeNames.Name(waiting)} waits for others to have the same SQLite; graft doctor says for whom\n";
+            return $"next: {NodeNames.Name(waiting)} is waiting for other nodes to run the same SQLite version; "
+                + "run graft doctor for details\n";
         }
 
         if (view.Members.FirstOrDefault(member => CertificateExpiry.IsShort(vitals.Find(member.Node))) is { } expiring)
         {
-            return $"next: renew the certificate of {NodeNames.Name(expiring)}: {CertificateExpiry.Describe(vitals.Find(expiring.Node)!)}\n";
+            return $"next: renew the certificate of {NodeNames.Name(expiring)}, which "
+                + $"{CertificateExpiry.Describe(vitals.Find(expiring.Node)!)}\n";
         }
 
         MemberView? full = view.Members.FirstOrDefault(member =>
@@ -150,7 +156,7 @@ internal static class HealthFormatter
         );
         return full is null
             ? ""
-            : $"next: free some space on the disk of {NodeNames.Name(full)}: it refuses writes when that is full\n";
+            : $"next: free up disk space on {NodeNames.Name(full)}; a node rejects writes when its disk is full\n";
     }
 
     /// <summary>
@@ -159,14 +165,14 @@ internal static class HealthFormatter
     /// </summary>
     internal static string AddressConflict(MembersView view, MemberHealth vitals) =>
         view.Members.Any(member => vitals.Find(member.Node)?.AddressConflict.Length > 0)
-            ? "next: another cluster has an address of this one; graft doctor says which, and what to do\n"
+            ? "next: another cluster is using one of this cluster's addresses; run graft doctor for details\n"
             : "";
 
     /// <summary>Returns advice if a member was configured to join nodes of another cluster.</summary>
     internal static string OtherCluster(MembersView view, MemberHealth vitals) =>
-        view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.OtherCluster.Length > 0) is { } told
-            ? $"next: {NodeNames.Name(told)} was told to join another cluster, but its data belong to this one; "
-                + "graft doctor says what to do\n"
+        view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.OtherCluster.Length > 0) is { } misconfigured
+            ? $"next: {NodeNames.Name(misconfigured)} is configured to join another cluster, but its data "
+                + "belongs to this cluster; run graft doctor for details\n"
             : "";
 
     internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals)
@@ -257,7 +263,7 @@ internal static class HealthFormatter
         }
     }
 
-    // Write unknown values as null, so that scripts can tell that there is nothing to compare.
+    // Write unknown values as null, so that scripts don't mistake them for measurements.
     private static void Write(Utf8JsonWriter json, string name, double? value)
     {
         if (value is { } number)

@@ -36,7 +36,7 @@ internal static class HelpTopics
     /// <returns>Null if none matches.</returns>
     internal static string? FindNamed(string words)
     {
-        string[] wanted = Divide(words);
+        string[] wanted = SplitWords(words);
         string[] found = wanted is [] or [{ Length: 1 }]
             ? []
             :
@@ -59,19 +59,21 @@ internal static class HelpTopics
     /// <returns>Null if no page matches.</returns>
     internal static string? Search(string words)
     {
-        string[] wanted = Divide(words);
-        string[][] places =
+        string[] wanted = SplitWords(words);
+        string[][] matches =
             wanted.Length == 0
                 ? []
                 :
                 [
                     .. from name in Names.Except(Aliases.Keys, StringComparer.Ordinal)
-                    from heading in HeadingsOver(Read(name)!, wanted)
+                    from heading in FindHeadings(Read(name)!, wanted)
                     select (string[])[$"  {name}", heading],
                 ];
-        return places.Length == 0
+        return matches.Length == 0
             ? null
-            : $"There is no topic with that name. These have your words, under the heading beside them\n\n{TextTable.Of(["", ""], [false, false], places, hasHeader: false)}\n\"graft help <topic>\" prints one.\n";
+            : "There is no topic with that name. Your search terms appear in these topics and sections:\n\n"
+                + $"{TextTable.Of(["", ""], [false, false], matches, hasHeader: false)}\nRun \"graft help <topic>\" "
+                + "to read a topic.\n";
     }
 
     /// <summary>Returns the topic that a link points to.</summary>
@@ -89,7 +91,7 @@ internal static class HelpTopics
         return parts.Contains("internals") || !Names.Contains(name) ? null : name;
     }
 
-    private static IEnumerable<string> HeadingsOver(string page, string[] wanted)
+    private static IEnumerable<string> FindHeadings(string page, string[] wanted)
     {
         string heading = "";
         foreach (
@@ -113,7 +115,7 @@ internal static class HelpTopics
         }
     }
 
-    private static string[] Divide(string words) =>
+    private static string[] SplitWords(string words) =>
         words.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     // Match at word boundaries, so that "ef" doesn't match "default".
@@ -141,7 +143,7 @@ internal static class HelpTopics
             names.Select(static name => (string[])[$"  {name}", Title(name)]),
             hasHeader: false
         )
-        + "\n\"graft help <topic>\" prints one.\n";
+        + "\nRun \"graft help <topic>\" to read a topic.\n";
 
     private static string Title(string name) => Read(name)!.Split('\n')[0].TrimStart('#', ' ');
 

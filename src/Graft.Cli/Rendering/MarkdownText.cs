@@ -51,7 +51,7 @@ internal static partial class MarkdownText
             }
             else
             {
-                // A list item has its marker on the first line, and a hanging indent.
+                // A list item has a marker on the first line, and a hanging indent.
                 string mark = Item().Match(line).Value;
                 int end = at + 1;
                 while (end < lines.Length && IsText(lines[end]))
@@ -103,8 +103,8 @@ internal static partial class MarkdownText
         int left = margin + widths.Sum(static width => width + 2);
         bool isNarrow = Width - left < NarrowestCell;
 
-        // If the last column is too narrow, print each row as a paragraph, with its last cell below, prefixed by the
-        // column heading.
+        // If the last column is too narrow, print each row as a paragraph. The last cell goes on a separate line,
+        // prefixed by the column heading.
         string heading = isNarrow && rows[0][last].Length > 0 ? $"{rows[0][last]}: " : "";
         foreach (
             string[] row in rows.Skip(isNarrow ? 1 : 0).Where(static row => row.Any(static cell => cell.Length > 0))

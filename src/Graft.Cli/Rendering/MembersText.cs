@@ -80,8 +80,8 @@ internal static class MembersText
 
     private static IReadOnlyList<string> Row(MembersView view, MemberView member, bool isCsv)
     {
-        // The position of a member that this leader hasn't heard from is unknown, not 0. CSV keeps 0 for compatibility
-        // with scripts.
+        // If this leader hasn't heard from a member, the member's log position is unknown, not 0. CSV keeps 0 for
+        // compatibility with scripts.
         bool isKnown = isCsv || member.Node == view.Leader || member.Phase != CatchUpPhase.Unheard;
         string seen = NodeNames.Seen(member, view.Leader);
         return

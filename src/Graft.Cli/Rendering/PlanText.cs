@@ -9,8 +9,8 @@ namespace Graft.Cli;
 internal static class PlanText
 {
     /// <summary>
-    /// Whether the change needs confirmation, because it would leave the cluster without fault tolerance or might never
-    /// complete.
+    /// Whether the change needs confirmation: true if the change would leave the cluster without fault tolerance, or
+    /// might never complete.
     /// </summary>
     internal static bool NeedsConfirmation(MembersPlan plan) =>
         plan.Warnings.Any(warning =>
@@ -21,18 +21,18 @@ internal static class PlanText
         )
         || plan.QuorumAfter.Tolerance < Math.Min(1, plan.QuorumNow.Tolerance);
 
-    /// <param name="what">A description of the change.</param>
+    /// <param name="description">A description of the change.</param>
     /// <param name="plan">The predicted effect.</param>
-    internal static string ForPeople(string what, MembersPlan plan)
+    internal static string ForPeople(string description, MembersPlan plan)
     {
-        var text = new StringBuilder($"plan: {what}\n");
+        var text = new StringBuilder($"plan: {description}\n");
         text.Append(
             TextTable.Of(
                 ["  ", ">now", ">after"],
                 [
                     Row("  voters", plan.QuorumNow.Voters, plan.QuorumAfter.Voters),
                     Row("  quorum", plan.QuorumNow.Size, plan.QuorumAfter.Size),
-                    Row("  can lose", plan.QuorumNow.Tolerance, plan.QuorumAfter.Tolerance),
+                    Row("  fault tolerance", plan.QuorumNow.Tolerance, plan.QuorumAfter.Tolerance),
                 ]
             )
         );
@@ -40,7 +40,7 @@ internal static class PlanText
         {
             MemberView? next = plan.Now.Find(successor);
             text.Append(
-                $"  {(next is null ? successor.ToString() : NodeNames.Name(next))} takes over as leader first\n"
+                $"  leadership is transferred to {(next is null ? successor.ToString() : NodeNames.Name(next))} first\n"
             );
         }
 
@@ -52,9 +52,9 @@ internal static class PlanText
         return text.ToString();
     }
 
-    internal static void WriteJson(Utf8JsonWriter json, string what, MembersPlan plan)
+    internal static void WriteJson(Utf8JsonWriter json, string description, MembersPlan plan)
     {
-        json.WriteString("change", what);
+        json.WriteString("change", description);
         json.WriteBoolean("refused", plan.IsRefused);
         if (plan.IsRefused)
         {

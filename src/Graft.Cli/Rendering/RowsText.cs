@@ -73,7 +73,7 @@ internal static class RowsText
         json.WriteEndArray();
     }
 
-    // Returns the declared type or, for an expression, the type of its first non-null value.
+    // Returns the declared type or, for an expression, the type of the first non-null value.
     private static string TypeOf(SqlRows rows, int column)
     {
         if (rows.Columns[column].DeclaredType is { Length: > 0 } declared)

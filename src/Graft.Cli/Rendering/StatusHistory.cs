@@ -37,7 +37,8 @@ internal sealed class StatusHistory
             Keep(_events, $"{now.ToLocalTime().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}", EventsMax);
         }
 
-        // If the leader lost its last entries, count from its current index.
+        // The last index can decrease if the leader lost entries. In that case, record a rate of 0 and continue from
+        // the new index.
         ulong index = view?.Last.Value ?? 0;
         if (_last is { } last && now > last.At)
         {
@@ -59,7 +60,7 @@ internal sealed class StatusHistory
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"\nentries/s {_rates[^1], 7:N0}  {Line(_rates)}\ntrails by {_lags[^1], 7:N0}  {Line(_lags)}\n"
+                $"\nentries/s {_rates[^1], 7:N0}  {Line(_rates)}\nmax lag   {_lags[^1], 7:N0}  {Line(_lags)}\n"
             );
         }
 
@@ -69,22 +70,22 @@ internal sealed class StatusHistory
     }
 
     /// <summary>Renders a sparkline, with a denser character for each higher value.</summary>
-    internal static string Line(IReadOnlyCollection<double> figures)
+    internal static string Line(IReadOnlyCollection<double> values)
     {
-        double most = figures.Max();
+        double max = values.Max();
         return string.Concat(
-            figures.Select(figure =>
-                Levels[figure <= 0 ? 0 : Math.Max(1, (int)Math.Ceiling(figure / most * (Levels.Length - 1)))]
+            values.Select(value =>
+                Levels[value <= 0 ? 0 : Math.Max(1, (int)Math.Ceiling(value / max * (Levels.Length - 1)))]
             )
         );
     }
 
-    private static void Keep<T>(List<T> all, T one, int most)
+    private static void Keep<T>(List<T> items, T item, int capacity)
     {
-        all.Add(one);
-        if (all.Count > most)
+        items.Add(item);
+        if (items.Count > capacity)
         {
-            all.RemoveAt(0);
+            items.RemoveAt(0);
         }
     }
 }

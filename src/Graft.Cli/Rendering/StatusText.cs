@@ -6,8 +6,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Formats a one-screen summary of a cluster. Suggested commands end with <c>again</c>, which is
-/// <see cref="SeedList.CommandSuffix"/>.
+/// Formats a one-screen summary of a cluster. The <c>commandSuffix</c> parameters take
+/// <see cref="SeedList.CommandSuffix"/>, which is appended to suggested commands.
 /// </summary>
 internal static class StatusText
 {
@@ -16,24 +16,31 @@ internal static class StatusText
         MembersView view,
         MemberHealth vitals,
         TableFormat shape,
-        string again = ""
+        string commandSuffix = ""
     )
     {
-        string changing = view.IsChanging ? "a change of members is under way\n" : "";
-        string places =
-            $"term {view.Term.Value}   index {Words.Number(view.Last.Value)}   members since index {Words.Number(view.Index.Value)}\n";
+        string changing = view.IsChanging ? "a membership change is in progress\n" : "";
+        string positions =
+            $"term {view.Term.Value}   index {Words.Number(view.Last.Value)}   membership index "
+            + $"{Words.Number(view.Index.Value)}\n";
         string advice =
             HealthFormatter.AddressConflict(view, vitals) is { Length: > 0 } conflict ? conflict
             : HealthFormatter.OtherCluster(view, vitals) is { Length: > 0 } other ? other
-            : Advice(view, again) is { Length: > 0 } down ? down
+            : Advice(view, commandSuffix) is { Length: > 0 } down ? down
             : HealthFormatter.Advice(view, vitals);
-        return $"{cluster}  {ClusterHealth.Of(view, vitals)}\n\n{MembersText.Table(view, vitals, shape)}\n{places}{HealthFormatter.Of(view, vitals)}{changing}{advice}";
+        return $"{cluster}  {ClusterHealth.Of(view, vitals)}\n\n{MembersText.Table(view, vitals, shape)}\n"
+            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{advice}";
     }
 
     /// <summary>
     /// Formats the status of a cluster without a leader: which members respond, and how far each has applied.
     /// </summary>
-    internal static string ForPeople(ClusterId cluster, LeaderlessView view, TableFormat shape, string again = "")
+    internal static string ForPeople(
+        ClusterId cluster,
+        LeaderlessView view,
+        TableFormat shape,
+        string commandSuffix = ""
+    )
     {
         string table = shape.Of(
             ["node", "role", "address", ">term", ">applied", "answers"],
@@ -43,13 +50,14 @@ internal static class StatusText
                         row.Name.Length > 0 ? row.Name : row.Member.Id.ToString(),
                         NodeNames.RoleOf(row.Member, null) == "follower" ? "voter" : NodeNames.RoleOf(row.Member, null),
                         row.Address.Length > 0 ? row.Address : "-",
-                        row.Answer is { } answer ? Words.Number(answer.Term.Value) : "-",
+                        row.Answer is { } response ? Words.Number(response.Term.Value) : "-",
                         row.Answer is { } own ? Words.Number(own.Applied.Value) : "-",
                         row.Answer is null ? "no" : "yes",
                     ]
             )
         );
-        return $"{cluster}  {ClusterHealth.Of(view)}\n\n{table}\nwrites are refused; stale reads work: graft query --consistency stale{again} \"...\"\n{Advice(view, again)}";
+        return $"{cluster}  {ClusterHealth.Of(view)}\n\n{table}\nwrites are rejected; stale reads still work: "
+            + $"graft query --consistency stale{commandSuffix} \"...\"\n{Advice(view, commandSuffix)}";
     }
 
     /// <summary>Formats the status as one line, for a log or a probe.</summary>
@@ -59,20 +67,23 @@ internal static class StatusText
         ulong lag = view.Members.Length == 0 ? 0 : view.Members.Max(member => member.Lag);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} "
+                + $"term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
         );
     }
 
     internal static string Line(DateTimeOffset now, LeaderlessView view) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {ClusterHealth.Of(view).Word.Replace(' ', '-')} leader=- term={view.Seen.Term.Value} index={view.Seen.Applied.Value} tolerance=0"
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {ClusterHealth.Of(view).Word.Replace(' ', '-')} leader=- "
+                + $"term={view.Seen.Term.Value} index={view.Seen.Applied.Value} tolerance=0"
         );
 
     internal static string Check(ClusterHealth health) =>
         health.IsHealthy
             ? $"OK {Detail(health)}"
-            : $"{(health.Word == "DEGRADED" ? "WARNING" : "CRITICAL")} {Key(health)}: {Detail(health)}{(health.Troubled > 0 ? " (graft doctor says which)" : "")}";
+            : $"{(health.Word == "DEGRADED" ? "WARNING" : "CRITICAL")} {Key(health)}: "
+                + $"{Detail(health)}{(health.Troubled > 0 ? " (run graft doctor for details)" : "")}";
 
     internal static string Json(ClusterId cluster, MembersView view, MemberHealth vitals) =>
         JsonText.OfKind("ClusterStatus", json =>
@@ -100,10 +111,10 @@ internal static class StatusText
                 json.WriteString("address", row.Address);
                 json.WriteBoolean("voter", row.Member.IsVoter);
                 json.WriteBoolean("reachable", row.Answer is not null);
-                if (row.Answer is { } answer)
+                if (row.Answer is { } response)
                 {
-                    json.WriteNumber("term", answer.Term.Value);
-                    json.WriteNumber("applied", answer.Applied.Value);
+                    json.WriteNumber("term", response.Term.Value);
+                    json.WriteNumber("applied", response.Applied.Value);
                 }
 
                 json.WriteEndObject();
@@ -120,30 +131,32 @@ internal static class StatusText
         json.WriteNumber("quorum", health.Needed);
     }
 
-    // The form that scripts compare against.
+    // The health value that scripts compare against, such as "no-quorum".
     private static string Key(ClusterHealth health) => health.Word.ToLowerInvariant().Replace(' ', '-');
 
     private static string Detail(ClusterHealth health) =>
-        $"{health.Up}/{Words.Count(health.Voters, "voter")} up, {(health.IsHealthy ? $"can lose {health.CanLose}" : $"{health.Needed} needed")}{health.Trouble}";
+        $"{health.Up}/{Words.Count(health.Voters, "voter")} up, "
+        + $"{(health.IsHealthy ? $"tolerates {Words.Count(health.CanLose, "failure")}" : $"{health.Needed} needed")}{health.Trouble}";
 
     private static string Leader(MembersView view) =>
         view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString();
 
-    internal static string Advice(MembersView view, string again = "")
+    internal static string Advice(MembersView view, string commandSuffix = "")
     {
         MemberView? down = view.Members.FirstOrDefault(member => !ClusterHealth.IsUp(view, member));
-        return down is not null && LostMember.Advice(view, down, again) is var (text, command)
+        return down is not null && LostMember.Advice(view, down, commandSuffix) is var (text, command)
             ? $"next: {text}: {command}\n"
             : "";
     }
 
-    private static string Advice(LeaderlessView view, string again)
+    private static string Advice(LeaderlessView view, string commandSuffix)
     {
         string[] missing = [.. view.Missing.Select(static row => row.DisplayName)];
         return missing.Length == 0
-            ? $"next: they answer, and elect no leader: graft doctor{again}\n"
-            // Being unreachable from here says nothing about their data: they may be serving the cluster without the
-            // member that we queried.
-            : $"next: see whether {string.Join(" and ", missing)} {(missing.Length == 1 ? "runs" : "run")}, also at another address: graft help no-quorum\n";
+            ? $"next: all voters are reachable, but no leader has been elected: graft doctor{commandSuffix}\n"
+            // Members that are unreachable from here may not have lost their data. They may even be serving the cluster
+            // without the member that we queried.
+            : $"next: check whether {string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} "
+                + "running, possibly at another address: graft help no-quorum\n";
     }
 }

@@ -7,37 +7,37 @@ namespace Graft.Cli;
 internal static class DotCommands
 {
     internal const string Help = """
-        .tables [PATTERN]     tables and views
-        .schema [TABLE]       how they were made
-        .indexes [TABLE]      indexes
-        .explain SQL          how SQLite would run a query
-        .plan on|off          the same before the rows of each query
+        .tables [PATTERN]     list tables and views
+        .schema [TABLE]       show CREATE statements
+        .indexes [TABLE]      list indexes
+        .explain SQL          show the query plan
+        .plan on|off          show the query plan before each query's results
         .read FILE            run statements from a file
-        .output [FILE]        send results there from now on; |COMMAND, or the terminal
-        .once FILE            send the next result there
-        .mode [MODE]          box, table, csv, json, jsonl, line, markdown, insert,
-                              and sheet: CSV without formulas, for spreadsheets
-        .headers on|off       names of the columns
-        .nullvalue TEXT       what stands for NULL
-        .width [N ...]        how wide columns are at most; 0 for as wide as they are
-        .timer on|off         how long each statement took
-        .changes on|off       how many rows each write changed
-        .echo on|off          print each statement before it's run
-        .bail on|off          stop at the first error of a script
-        .consistency [LEVEL]  linearizable, lease, stale
-        .params [NAME=VALUE]  values for :name in statements; 'clear' forgets them
-        .show                 what is set
-        .history              what was typed; Ctrl+R searches it
-        .edit                 write the last statement in $EDITOR; Alt+E does too
-        .shell COMMAND        run something on this machine
-        .open ADDRESS         go on with another cluster, or with a saved context
-        .nodes .status        the members, and how they are
-        .leader .stepdown     who leads, and have somebody else lead
-        .tail                 follow the log, until Ctrl+C
+        .output [FILE]        send results to FILE, |COMMAND or (default) the terminal
+        .once FILE            send only the next result to FILE or |COMMAND
+        .mode [MODE]          set the output mode: box, table, csv, json, jsonl, line,
+                              markdown, insert, or sheet (CSV with formulas escaped)
+        .headers on|off       show column names
+        .nullvalue TEXT       print TEXT for NULL values
+        .width [N ...]        set maximum column widths; 0 means no limit
+        .timer on|off         show the elapsed time of each statement
+        .changes on|off       show the number of rows that each write changed
+        .echo on|off          print each statement before running it
+        .bail on|off          stop a script at the first error
+        .consistency [LEVEL]  set the read consistency: linearizable, lease or stale
+        .params [NAME=VALUE]  bind a value to :name; 'clear' removes all values
+        .show                 show the current settings
+        .history              show the command history; search with Ctrl+R
+        .edit                 edit the last statement in $EDITOR; Alt+E edits the line
+        .shell COMMAND        run a command in the system shell
+        .open ADDRESS         connect to another cluster or a saved context
+        .nodes .status        list the members; show the cluster status
+        .leader .stepdown     show the leader; transfer leadership
+        .tail                 follow the log until Ctrl+C
         .backup .restore .save .dump .import .log .snapshot .member .events .ping .doctor
-                              as graft has them: .help backup
-        .help [COMMAND]       this, or a command's own
-        .quit .exit           leave; Ctrl+D does too
+                              run the matching graft command; see .help backup
+        .help [COMMAND]       show this help, or the help for a command
+        .quit .exit           exit the shell (or press Ctrl+D)
 
         """;
 
@@ -124,17 +124,22 @@ internal static class DotCommands
         };
 
     internal static string Tables(string pattern) =>
-        $"SELECT type, name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND name LIKE {Quote(pattern.Length == 0 ? "%" : pattern)} ORDER BY name";
+        $"SELECT type, name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' "
+        + "ESCAPE '\\' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND name LIKE "
+        + $"{Quote(pattern.Length == 0 ? "%" : pattern)} ORDER BY name";
 
     internal static string Schema(string table) =>
-        $"SELECT sql FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND tbl_name LIKE {Quote(table.Length == 0 ? "%" : table)} ORDER BY rowid";
+        "SELECT sql FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name "
+        + $"NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND tbl_name LIKE {Quote(table.Length == 0 ? "%" : table)} "
+        + "ORDER BY rowid";
 
     internal static string Indexes(string table) =>
-        $"SELECT tbl_name AS \"table\", name FROM sqlite_master WHERE type = 'index' AND tbl_name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND tbl_name LIKE {Quote(table.Length == 0 ? "%" : table)} ORDER BY 1, 2";
+        "SELECT tbl_name AS \"table\", name FROM sqlite_master WHERE type = 'index' AND tbl_name NOT LIKE "
+        + $"'\\_graft\\_%' ESCAPE '\\' AND tbl_name LIKE {Quote(table.Length == 0 ? "%" : table)} ORDER BY 1, 2";
 
     /// <summary>
-    /// Translates a command in <see cref="OfGraft"/> to <c>graft</c> arguments. A command group without a subcommand
-    /// defaults to its most common one.
+    /// Translates a command in <see cref="OfGraft"/> to <c>graft</c> arguments. If a command group is given without a
+    /// subcommand, the most common subcommand is used.
     /// </summary>
     /// <param name="words">The dot-command and its arguments.</param>
     internal static string[] ToGraft(string[] words) =>
@@ -150,11 +155,12 @@ internal static class DotCommands
                     ".stepdown" => ["--step-down"],
                     _ => [],
                 },
-            // In sqlite3, --skip skips lines. In graft import, it skips rows that are already imported.
+            // sqlite3's --skip is --skip-lines in graft import, where --skip means skipping rows that are already
+            // imported.
             .. words[1..].Select(word => words[0] == ".import" && word == "--skip" ? "--skip-lines" : word),
         ];
 
-    /// <summary>Changes a setting, or shows its current and allowed values.</summary>
+    /// <summary>Changes a setting, or shows the current and allowed values.</summary>
     /// <returns>The text to print.</returns>
     internal static string Set(ShellSettings settings, string[] words)
     {
@@ -168,7 +174,7 @@ internal static class DotCommands
 
             if (value.Length == 0)
             {
-                return $"{OnOff(found.Get(settings))}; there are: on off\n";
+                return $"{OnOff(found.Get(settings))}; valid values: on off\n";
             }
 
             found.Set(settings, value == "on");
@@ -182,7 +188,8 @@ internal static class DotCommands
                 settings.Mode = mode;
                 return "";
             case ".mode":
-                return $"{settings.Mode.ToString().ToLowerInvariant()}; there are: {string.Join(' ', Enum.GetNames<ShellMode>().Select(name => name.ToLowerInvariant()))}\n";
+                return $"{settings.Mode.ToString().ToLowerInvariant()}; valid values: "
+                    + $"{string.Join(' ', Enum.GetNames<ShellMode>().Select(name => name.ToLowerInvariant()))}\n";
             case ".nullvalue":
                 settings.NullText = value;
                 return "";
@@ -195,16 +202,20 @@ internal static class DotCommands
                 settings.Consistency = ConsistencyFlags.Of(value, null, null);
                 return "";
             case ".consistency":
-                return $"{settings.Consistency}; there are: linearizable lease stale\n";
+                return $"{settings.Consistency}; valid values: linearizable lease stale\n";
             case ".show":
-                return $"mode {settings.Mode.ToString().ToLowerInvariant()}, nullvalue '{settings.NullText}', consistency {settings.Consistency}\n"
+                return $"mode {settings.Mode.ToString().ToLowerInvariant()}, nullvalue '{settings.NullText}', "
+                    + $"consistency {settings.Consistency}\n"
                     + $"{string.Join(", ", Switches.Select(each => $"{each.Key[1..]} {OnOff(each.Value.Get(settings))}"))}\n";
             default:
                 string[] near = Suggestions.For(words[0], Names);
                 throw new FailureException(
-                    new Failure(FailureCode.Usage, $"'{words[0]}' is no command of the shell")
+                    new Failure(FailureCode.Usage, $"unknown shell command '{words[0]}'")
                     {
-                        Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [".help lists them"],
+                        Facts =
+                            near.Length > 0
+                                ? [$"did you mean: {string.Join(", ", near)}"]
+                                : ["enter .help for a list of commands"],
                     }
                 );
         }
@@ -218,13 +229,13 @@ internal static class DotCommands
         }
         else if (text.Length > 0)
         {
-            SqlParameter one = SqlInput.ReadParameter(text);
-            settings.Parameters[one.Name!] = one;
+            SqlParameter parameter = SqlInput.ReadParameter(text);
+            settings.Parameters[parameter.Name!] = parameter;
         }
         else
         {
             return settings.Parameters.Count == 0
-                ? "none; .params NAME=VALUE sets one\n"
+                ? "no parameters; set one with .params NAME=VALUE\n"
                 : string.Concat(settings.Parameters.Values.Select(static each => $":{each.Name} = {each.Value}\n"));
         }
 
@@ -234,7 +245,7 @@ internal static class DotCommands
     private static int ReadWidth(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int width)
             ? width
-            : throw Failure.Usage($".width: expected how many places each column has, found '{text}'");
+            : throw Failure.Usage($".width: expected a column width in characters, found '{text}'");
 
     private static string OnOff(bool value) => value ? "on" : "off";
 

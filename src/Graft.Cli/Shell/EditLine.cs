@@ -26,7 +26,7 @@ internal sealed class EditLine
 
     internal void Left() => Cursor -= StepBack();
 
-    internal void Right() => Cursor += StepOn();
+    internal void Right() => Cursor += StepForward();
 
     internal void Home() => Cursor = 0;
 
@@ -54,7 +54,7 @@ internal sealed class EditLine
         _text.Remove(Cursor, step);
     }
 
-    internal void Delete() => _text.Remove(Cursor, StepOn());
+    internal void Delete() => _text.Remove(Cursor, StepForward());
 
     internal void DeleteWord()
     {
@@ -119,7 +119,7 @@ internal sealed class EditLine
         : Cursor > 1 && char.IsSurrogatePair(_text[Cursor - 2], _text[Cursor - 1]) ? 2
         : 1;
 
-    private int StepOn() =>
+    private int StepForward() =>
         Cursor == _text.Length ? 0
         : Cursor + 1 < _text.Length && char.IsSurrogatePair(_text[Cursor], _text[Cursor + 1]) ? 2
         : 1;

@@ -1,8 +1,8 @@
 namespace Graft.Cli;
 
 /// <summary>
-/// The shell's history file, readable only by its owner. Stores one statement per line, with line breaks escaped as
-/// <c>\n</c>.
+/// The shell's history file, created with owner-only permissions. Stores one statement per line, with line breaks
+/// escaped as <c>\n</c>.
 /// </summary>
 internal sealed class HistoryFile
 {
@@ -14,10 +14,10 @@ internal sealed class HistoryFile
 
     internal static HistoryFile Of(Terminal terminal)
     {
-        string? said = terminal.Variable(SettingCatalog.History.Variable);
+        string? setting = terminal.Variable(SettingCatalog.History.Variable);
         return new HistoryFile(
-            said == Off ? null
-            : said is { Length: > 0 } ? said
+            setting == Off ? null
+            : setting is { Length: > 0 } ? setting
             : ConfigFiles.Below(terminal, "XDG_STATE_HOME", Path.Join(".local", "state")) is { } directory
                 ? Path.Join(directory, "graft", "history")
             : null
@@ -35,7 +35,7 @@ internal sealed class HistoryFile
                 ? [.. File.ReadLines(_path).TakeLast(ShellHistory.EntriesMax).Select(Decode)]
                 : [];
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return [];
         }
@@ -66,7 +66,7 @@ internal sealed class HistoryFile
             using var writer = new StreamWriter(_path, options) { NewLine = "\n" };
             writer.WriteLine(Encode(statement));
         }
-        catch (Exception unwritten) when (unwritten is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // History is only a convenience.
         }

@@ -84,8 +84,8 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         run.Terminal.Out.Write(string.Concat(_history.Entries.Select(static entry => $"{entry}\n")));
     }
 
-    // At the prompt, Ctrl+C is a key. While a statement runs, it is a signal that cancels the statement but not the
-    // shell.
+    // Ctrl+C is read as a key at the prompt, but raises SIGINT while a statement runs. The signal cancels the statement
+    // without exiting the shell.
     private async Task ProcessLineAsync(string line, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -97,7 +97,7 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         Console.TreatControlCAsInput = false;
         try
         {
-            await session.ProcessLineAsync(line, Consent, stop.Token);
+            await session.ProcessLineAsync(line, Confirm, stop.Token);
             if (
                 line.StartsWith('.')
                 || line.Contains("CREATE", StringComparison.OrdinalIgnoreCase)
@@ -109,9 +109,9 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
                 _ = RefreshNamesAsync(cancellation);
             }
         }
-        catch (FailureException failed)
+        catch (FailureException exception)
         {
-            await run.Terminal.ReportFailureAsync(failed.Failure);
+            await run.Terminal.ReportFailureAsync(exception.Failure);
         }
         finally
         {
@@ -119,12 +119,12 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         }
     }
 
-    private bool Consent(string question)
+    private bool Confirm(string question)
     {
         run.Terminal.Error.Write($"{question}\nRun it? [y/N] ");
-        char answer = Console.ReadKey(intercept: true).KeyChar;
-        run.Terminal.Error.WriteLine(char.IsControl(answer) ? "" : answer.ToString());
-        return answer is 'y' or 'Y';
+        char key = Console.ReadKey(intercept: true).KeyChar;
+        run.Terminal.Error.WriteLine(char.IsControl(key) ? "" : key.ToString());
+        return key is 'y' or 'Y';
     }
 
     // A canceled line is cleared. Returns null when the user quits.
@@ -205,7 +205,7 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         run.Terminal.Out.Write(ShellKeyReader.EnableBracketedPaste);
         if (code != 0)
         {
-            run.Inform($"'{editor}' ended with exit code {code}; EDITOR names another");
+            run.Inform($"editor '{editor}' exited with code {code}; set VISUAL or EDITOR to use another editor");
             return text;
         }
 
@@ -235,15 +235,15 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
 
     private int Width() => run.Terminal.Screen()?.Width ?? 80;
 
-    // Only used for completion, so ignore errors. The first statement will report an unreachable cluster.
+    // The names are only used for completion, so ignore errors. The first statement will report an unreachable cluster.
     private async Task RefreshNamesAsync(CancellationToken cancellation)
     {
         try
         {
             _names = await session.NamesAsync(cancellation);
         }
-        catch (Exception unasked)
-            when (unasked
+        catch (Exception exception)
+            when (exception
                     is FailureException
                         or GraftException
                         or Sqlite.SqlFormatException

@@ -119,8 +119,8 @@ internal static class ShellCompletion
         if (text.StartsWith('.'))
         {
             return text == word
-                ? Fitting(word, DotCommands.Names)
-                : Fitting(word, DotCommands.ChoicesOf(text.Split(' ')[0], names));
+                ? WithPrefix(word, DotCommands.Names)
+                : WithPrefix(word, DotCommands.ChoicesOf(text.Split(' ')[0], names));
         }
 
         if (word.Length == 0)
@@ -136,11 +136,11 @@ internal static class ShellCompletion
                 .Tables.FirstOrDefault(each => each.Key.Equals(table, StringComparison.OrdinalIgnoreCase))
                 .Value
                 ?? names.ColumnsFor(statement);
-            return Fitting(word, columns.Select(column => $"{table}.{column}"));
+            return WithPrefix(word, columns.Select(column => $"{table}.{column}"));
         }
 
         bool isLower = word.Any(char.IsLower);
-        return Fitting(
+        return WithPrefix(
             word,
             names
                 .Tables.Keys.Concat(names.ColumnsFor(statement))
@@ -149,7 +149,7 @@ internal static class ShellCompletion
         );
     }
 
-    private static string[] Fitting(string word, IEnumerable<string> known) =>
+    private static string[] WithPrefix(string word, IEnumerable<string> known) =>
         [
             .. known
                 .Where(name => name.StartsWith(word, StringComparison.OrdinalIgnoreCase))

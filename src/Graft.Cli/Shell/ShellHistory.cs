@@ -1,6 +1,6 @@
 namespace Graft.Cli;
 
-/// <summary>The shell's history, oldest first, and the user's position when navigating it.</summary>
+/// <summary>The shell's history, oldest first, and the user's current position in the history.</summary>
 internal sealed class ShellHistory
 {
     internal const int EntriesMax = 1000;
@@ -11,7 +11,7 @@ internal sealed class ShellHistory
 
     internal IReadOnlyList<string> Entries => _entries;
 
-    /// <summary>Adds an entry, unless it is empty or repeats the previous one.</summary>
+    /// <summary>Adds an entry. Ignores empty entries and consecutive duplicates.</summary>
     /// <returns>Whether the entry was added.</returns>
     internal bool Add(string entry)
     {
@@ -31,8 +31,8 @@ internal sealed class ShellHistory
 
     internal void Rewind() => (_at, _draft) = (_entries.Count, "");
 
-    /// <summary>Moves to the previous entry and returns it, or returns null if there is none.</summary>
-    /// <param name="shown">The current line, saved so that the user can return to it.</param>
+    /// <summary>Moves to the previous entry and returns that entry, or returns null if there is none.</summary>
+    /// <param name="shown">The current line, saved as a draft that <see cref="Forward"/> restores.</param>
     internal string? Back(string shown)
     {
         if (_at == 0)

@@ -6,7 +6,7 @@ internal sealed record ShellNames(IReadOnlyDictionary<string, string[]> Tables)
     internal static readonly ShellNames None = new(new Dictionary<string, string[]>(StringComparer.Ordinal));
 
     /// <summary>
-    /// Returns the columns of the tables that a statement mentions, or of all tables if it mentions none yet.
+    /// Returns the columns of the tables that a statement mentions, or of all tables if no table is mentioned yet.
     /// </summary>
     internal IEnumerable<string> ColumnsFor(string statement)
     {

@@ -8,7 +8,7 @@ namespace Graft.Cli;
 /// </summary>
 internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
 {
-    // -F prints the text without paging if it fits on the screen.
+    // With -F, less prints text that fits on one screen without paging.
     private const string DefaultPager = "command -v less >/dev/null && exec less -FRSX || exec cat";
 
     private readonly HashSet<TextWriter> _sheets = [];
@@ -45,12 +45,12 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
                 : target[0] == '|' ? Pipe(target[1..])
                 : new StreamWriter(target) { NewLine = "\n" };
         }
-        catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Usage, $"'{target}' can't be written")
+                new Failure(FailureCode.Usage, $"can't write to '{target}'")
                 {
-                    Facts = [unwritable.Message.TrimEnd('.')],
+                    Facts = [exception.Message.TrimEnd('.')],
                 }
             );
         }
@@ -79,7 +79,7 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
     }
 
     /// <summary>Prints a complete result as CSV for a spreadsheet.</summary>
-    internal Task WriteSheetAsync(string csv) => WriteAsync($"{(_sheets.Add(Writer) ? CsvText.SheetMark : "")}{csv}");
+    internal Task WriteSheetAsync(string csv) => WriteAsync($"{(_sheets.Add(Writer) ? CsvText.SheetByteOrderMark : "")}{csv}");
 
     private async Task WriteAsync(TextWriter writer, string text)
     {
@@ -89,7 +89,7 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
         }
         catch (IOException) when (_program is not null)
         {
-            // The program closed its input early, as a pager does when the user quits.
+            // The child process closed the pipe early, as a pager does when the user quits.
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
         }
         catch (IOException)
         {
-            // The program has already closed its input.
+            // The child process has already closed the pipe.
         }
 
         if (_program is { } program)

@@ -51,14 +51,14 @@ internal sealed partial class ShellSession(
     /// <summary>Discards the incomplete statement.</summary>
     internal void Abandon() => _pending = "";
 
-    /// <summary>Adds a line of input and runs any statements that it completes.</summary>
+    /// <summary>Adds a line of input and runs any statements that are now complete.</summary>
     /// <param name="line">The line, without its terminator.</param>
-    /// <param name="consent">
+    /// <param name="confirm">
     /// Asks the user to confirm a statement that changes every row, or null if not interactive.
     /// </param>
     /// <param name="cancellation">Cancels the running statement.</param>
-    /// <exception cref="FailureException">A statement or command failed. The rest of its line is not run.</exception>
-    internal async Task ProcessLineAsync(string line, Func<string, bool>? consent, CancellationToken cancellation)
+    /// <exception cref="FailureException">A statement or command failed. The rest of the line is not run.</exception>
+    internal async Task ProcessLineAsync(string line, Func<string, bool>? confirm, CancellationToken cancellation)
     {
         if (!IsPending && line.TrimStart().StartsWith('.'))
         {
@@ -78,7 +78,7 @@ internal sealed partial class ShellSession(
             _pending = rest;
             try
             {
-                await RunAsync(statement.Trim(), consent, cancellation);
+                await RunAsync(statement.Trim(), confirm, cancellation);
                 await output.EndAsync();
             }
             catch (FailureException)
@@ -94,7 +94,9 @@ internal sealed partial class ShellSession(
         }
     }
 
-    /// <summary>Handles the end of the input, running any incomplete statement as it is.</summary>
+    /// <summary>
+    /// Handles the end of the input. Runs the last statement even if the terminating semicolon is missing.
+    /// </summary>
     internal async Task EndAsync(CancellationToken cancellation)
     {
         if (IsPending)
@@ -124,15 +126,16 @@ internal sealed partial class ShellSession(
         byte[] query = SqlWire.Encode(
             new SqlQuery([
                 new SqlStatement(
-                    "SELECT t.name, c.name FROM sqlite_master AS t, pragma_table_info(t.name) AS c WHERE t.type IN ('table', 'view') AND t.name NOT LIKE '\\_graft\\_%' ESCAPE '\\'"
+                    "SELECT t.name, c.name FROM sqlite_master AS t, pragma_table_info(t.name) AS c WHERE t.type IN "
+                        + "('table', 'view') AND t.name NOT LIKE '\\_graft\\_%' ESCAPE '\\'"
                 ),
             ])
         );
-        SqlAnswer answer = MachineAnswer.OfDatabase(
+        SqlAnswer response = StateMachineResponse.OfDatabase(
             (await Connected.Client.QueryAsync(query, ReadConsistency.Local, NamesTimeout, cancellation)).Answer
         );
         return new ShellNames(
-            answer
+            response
                 .Results.OfType<SqlRows>()
                 .SelectMany(static rows =>
                     Enumerable.Range(0, rows.Count).Select(row => (Table: rows[row][0].Text, Column: rows[row][1].Text))
@@ -146,7 +149,7 @@ internal sealed partial class ShellSession(
         );
     }
 
-    private async Task RunAsync(string sql, Func<string, bool>? consent, CancellationToken cancellation)
+    private async Task RunAsync(string sql, Func<string, bool>? confirm, CancellationToken cancellation)
     {
         if (SqlScript.IsEmpty(sql))
         {
@@ -159,17 +162,17 @@ internal sealed partial class ShellSession(
         }
 
         if (
-            consent is not null
+            confirm is not null
             && SqlScript.ChangesEverything(sql)
-            && !consent($"This {SqlScript.FirstWord(sql)} has no WHERE and would change every row.")
+            && !confirm($"This {SqlScript.FirstWord(sql)} has no WHERE clause and would change every row.")
         )
         {
-            _run.Inform("not run");
+            _run.Inform("statement canceled");
             return;
         }
 
-        // On a SQLite connection, this pragma lasts until it is changed. Emulate that by applying it to every later
-        // request.
+        // On a SQLite connection, PRAGMA foreign_keys stays in effect until changed. Emulate that by applying the
+        // setting to every later request.
         if (!IsInTransaction && SqlScript.SwitchesForeignKeys(sql) is { } areKeysOn)
         {
             _areKeysOff = !areKeysOn;
@@ -186,7 +189,7 @@ internal sealed partial class ShellSession(
         {
             case "BEGIN":
                 _transaction.Keep(sql);
-                if (consent is not null)
+                if (confirm is not null)
                 {
                     // An interactive user expects to see the result of each statement.
                     await OpenTransactionAsync(sql, cancellation);
@@ -200,7 +203,7 @@ internal sealed partial class ShellSession(
                 await ReadAsync(sql, cancellation);
                 return;
             case "PRAGMA":
-                // Only SQLite knows whether a pragma writes, so try it as a read first.
+                // Only SQLite knows whether a pragma writes, so try a read first and fall back to a write.
                 try
                 {
                     await ReadAsync(sql, cancellation);
@@ -317,7 +320,7 @@ internal sealed partial class ShellSession(
         return await Connected.CallAsync(
             CallKind.Read,
             async (client, cancel) =>
-                MachineAnswer.OfDatabase(
+                StateMachineResponse.OfDatabase(
                     (await client.QueryAsync(query, settings.Consistency, default, cancel)).Answer
                 ),
             cancellation
@@ -333,9 +336,9 @@ internal sealed partial class ShellSession(
             await ExplainAsync(sql, cancellation);
         }
 
-        SqlAnswer answer = await QueryAsync(sql, cancellation);
+        SqlAnswer response = await QueryAsync(sql, cancellation);
         if (
-            answer.FirstFailure?.Code == ResultCode.TooBig
+            response.FirstFailure?.Code == ResultCode.TooBig
             && settings.Mode is ShellMode.Csv or ShellMode.Sheet
             && !output.IsPaged
         )
@@ -344,7 +347,7 @@ internal sealed partial class ShellSession(
             return;
         }
 
-        await PrintAsync(answer, sql, isWrite: false);
+        await PrintAsync(response, sql, isWrite: false);
     }
 
     // The result is too large to buffer, so print rows as they arrive.
@@ -360,25 +363,25 @@ internal sealed partial class ShellSession(
             CallKind.Read,
             async (client, cancel) =>
                 await SqlStream.ReadAsync(
-                    (asked, consistency, end) => client.QueryAsync(asked, consistency, default, end),
+                    (request, consistency, end) => client.QueryAsync(request, consistency, default, end),
                     query,
                     settings.Consistency,
                     cancel
                 ),
             cancellation
         );
-        await using IAsyncEnumerator<SqlAnswer> pieces = stream.Pieces.GetAsyncEnumerator(cancellation);
+        await using IAsyncEnumerator<SqlAnswer> chunks = stream.Pieces.GetAsyncEnumerator(cancellation);
         bool hasHeader = settings.HasHeaders;
-        while (await Connected.CallAsync(CallKind.Read, async (_, _) => await pieces.MoveNextAsync(), cancellation))
+        while (await Connected.CallAsync(CallKind.Read, async (_, _) => await chunks.MoveNextAsync(), cancellation))
         {
-            foreach (SqlRows rows in pieces.Current.Results.OfType<SqlRows>())
+            foreach (SqlRows rows in chunks.Current.Results.OfType<SqlRows>())
             {
                 string text = RowsText.Csv(_run.Shape.Pick(rows), hasHeader, settings.Mode == ShellMode.Sheet);
                 await (settings.Mode == ShellMode.Sheet ? output.WriteSheetAsync(text) : output.WriteAsync(text));
                 hasHeader = false;
             }
 
-            if (pieces.Current.FirstFailure is { } failure)
+            if (chunks.Current.FirstFailure is { } failure)
             {
                 throw new FailureException(FailureMap.OfSql(failure, sql, Outcome.None));
             }
@@ -395,27 +398,27 @@ internal sealed partial class ShellSession(
         );
     }
 
-    // Keeps the previous connection open until the shell exits, because it may have calls in flight, such as the
-    // completion query.
+    // Implements .open. The previous connection stays open until the shell exits, because calls such as the completion
+    // query may still be in flight.
     private async Task OpenAsync(string target, CancellationToken cancellation)
     {
         if (target.Length == 0)
         {
             await output.WriteAsync(
-                $"{_run.Seeds} ({_run.Seeds.Origin}); .open HOST:PORT or .open CONTEXT goes elsewhere\n"
+                $"{_run.Seeds} ({_run.Seeds.Origin}); to switch, use .open HOST:PORT or .open CONTEXT\n"
             );
             return;
         }
 
         ThrowIfInTransaction();
-        GroupInfo? seen = await Connected.TryDescribeAsync(cancellation);
+        GroupInfo? cluster = await Connected.TryDescribeAsync(cancellation);
         bool isSameCluster =
-            seen is not null
+            cluster is not null
             && target
                 .Split(',')
-                .All(address => seen.Addresses.Any(row => NodeAddress.Divide(row.Address).Address == address));
-        Invocation elsewhere = _run.ForTarget(target, isSameCluster);
-        var opened = new Connection(elsewhere);
+                .All(address => cluster.Addresses.Any(row => NodeAddress.Divide(row.Address).Address == address));
+        Invocation targetRun = _run.ForTarget(target, isSameCluster);
+        var opened = new Connection(targetRun);
         try
         {
             // Test the new connection first, so that a mistyped address leaves the current one in place.
@@ -432,7 +435,7 @@ internal sealed partial class ShellSession(
         }
 
         _opened.Add(opened);
-        _run = elsewhere;
+        _run = targetRun;
         _run.Inform($"connected to {_run.Seeds}");
     }
 
@@ -441,7 +444,10 @@ internal sealed partial class ShellSession(
         if (IsInTransaction)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, "a transaction has begun") { Facts = ["COMMIT or ROLLBACK ends it"] }
+                new Failure(FailureCode.Refused, "this command can't run inside a transaction")
+                {
+                    Facts = ["end the transaction with COMMIT or ROLLBACK first"],
+                }
             );
         }
     }
@@ -451,29 +457,29 @@ internal sealed partial class ShellSession(
         sql = _areKeysOff ? $"PRAGMA foreign_keys=OFF; {sql}" : sql;
         var request = new SqlRequest([Statement(sql)]) { AllOrNothing = true };
         TimeSpan timeout = LongRequests.ScansWholeTable(sql) ? _run.LongTimeout : default;
-        SqlAnswer answer = await Connected.CallAsync(
+        SqlAnswer response = await Connected.CallAsync(
             CallKind.Write,
             async (client, cancel) =>
-                MachineAnswer.OfDatabase((await client.SendAsync(request, timeout, _run.LongTimeout, cancel)).Answer),
+                StateMachineResponse.OfDatabase((await client.SendAsync(request, timeout, _run.LongTimeout, cancel)).Answer),
             cancellation
         );
-        await PrintAsync(answer, sql, isWrite: true);
+        await PrintAsync(response, sql, isWrite: true);
     }
 
-    private async Task PrintAsync(SqlAnswer answer, string sql, bool isWrite)
+    private async Task PrintAsync(SqlAnswer response, string sql, bool isWrite)
     {
-        if (answer.FirstFailure is { } failure)
+        if (response.FirstFailure is { } failure)
         {
             throw new FailureException(FailureMap.OfSql(failure, sql, isWrite ? Outcome.NotApplied : Outcome.None));
         }
 
-        foreach (SqlRows rows in answer.Results.OfType<SqlRows>())
+        foreach (SqlRows rows in response.Results.OfType<SqlRows>())
         {
             string text = ShellText.Of(_run.Shape.Pick(rows), settings);
             await (settings.Mode == ShellMode.Sheet ? output.WriteSheetAsync(text) : output.WriteAsync(text));
         }
 
-        long changed = answer.Results.OfType<SqlChange>().Sum(change => change.RowsAffected);
+        long changed = response.Results.OfType<SqlChange>().Sum(change => change.RowsAffected);
         string time = settings.ShowsTime
             ? string.Create(CultureInfo.InvariantCulture, $"{Connected.Elapsed.TotalMilliseconds:0.0} ms")
             : "";
@@ -498,11 +504,11 @@ internal sealed partial class ShellSession(
                 IsOver = true;
                 break;
             case ".help" when argument.Length > 0:
-                string asked = $".{argument.TrimStart('.')}";
+                string dotCommand = $".{argument.TrimStart('.')}";
                 await _run.RunOtherAsync(
                     [
                         "help",
-                        .. DotCommands.OfGraft.TryGetValue(asked, out string[]? graft)
+                        .. DotCommands.OfGraft.TryGetValue(dotCommand, out string[]? graft)
                             ? graft
                             : [argument.TrimStart('.')],
                         .. words.Skip(2),
@@ -520,7 +526,7 @@ internal sealed partial class ShellSession(
                 EnsureSuccess(rest, ShellOutput.Run(rest));
                 break;
             case ".history" or ".edit":
-                throw Failure.Usage($"{words[0]} needs a terminal");
+                throw Failure.Usage($"{words[0]} requires an interactive terminal");
             case var name when DotCommands.OfGraft.ContainsKey(name):
                 if (name == ".restore")
                 {
@@ -561,12 +567,13 @@ internal sealed partial class ShellSession(
         }
     }
 
-    // Findings and "no quorum" are valid results, and Ctrl+C is the normal way to end a streaming command.
+    // The Findings and NoQuorum exit codes report valid results, and Ctrl+C is the normal way to end a streaming
+    // command.
     private static void EnsureSuccess(string command, int code)
     {
         if (code is not (0 or (int)FailureCode.Findings or (int)FailureCode.NoQuorum or (int)FailureCode.Interrupted))
         {
-            throw new FailureException(new Failure((FailureCode)code, $"'{command}' ended with exit code {code}"));
+            throw new FailureException(new Failure((FailureCode)code, $"'{command}' exited with code {code}"));
         }
     }
 
@@ -588,7 +595,7 @@ internal sealed partial class ShellSession(
     private async Task PrintSchemaAsync(string sql, CancellationToken cancellation) =>
         await PrintAsync(await QuerySchemaAsync(sql, cancellation), sql, isWrite: false);
 
-    // Includes the changes of the current transaction, if there is one.
+    // The result includes the uncommitted changes of the current transaction, if there is one.
     private async Task<SqlAnswer> QuerySchemaAsync(string sql, CancellationToken cancellation)
     {
         if (IsInTransaction && !_transaction.IsOpen && !_transaction.IsLost)
@@ -607,9 +614,9 @@ internal sealed partial class ShellSession(
 
     private async Task SchemaAsync(string table, CancellationToken cancellation)
     {
-        SqlAnswer answer = await QuerySchemaAsync(DotCommands.Schema(table), cancellation);
+        SqlAnswer response = await QuerySchemaAsync(DotCommands.Schema(table), cancellation);
         var text = new StringBuilder();
-        foreach (SqlRows rows in answer.Results.OfType<SqlRows>())
+        foreach (SqlRows rows in response.Results.OfType<SqlRows>())
         {
             for (int row = 0; row < rows.Count; row++)
             {
@@ -627,7 +634,7 @@ internal sealed partial class ShellSession(
             throw new FailureException(
                 new Failure(
                     FailureCode.Refused,
-                    $".read is nested more than {ScriptDepthMax} deep; check whether {path} reads itself"
+                    $".read is nested more than {ScriptDepthMax} levels deep; check whether {path} reads itself"
                 )
             );
         }
@@ -637,7 +644,7 @@ internal sealed partial class ShellSession(
         {
             foreach (string line in (await SqlInput.ReadFileAsync(path, cancellation)).Split('\n'))
             {
-                // Keep any carriage return, because it may be part of a value.
+                // Keep carriage returns, which may be part of a value.
                 await ProcessLineAsync(line, null, cancellation);
             }
         }

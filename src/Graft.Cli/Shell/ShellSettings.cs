@@ -22,7 +22,7 @@ internal sealed class ShellSettings
     /// <summary>Whether to print the query plan before a query's rows.</summary>
     internal bool ShowsPlan { get; set; }
 
-    /// <summary>Whether to print each statement before running it.</summary>
+    /// <summary>Whether to print each statement before execution.</summary>
     internal bool Echoes { get; set; }
 
     /// <summary>Whether to stop at the first error when not interactive.</summary>

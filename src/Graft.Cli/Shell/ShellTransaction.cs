@@ -12,17 +12,17 @@ internal sealed class ShellTransaction : IAsyncDisposable
     private static readonly SqlFailure NodeLost = new(
         SqlFailure.OfRequest,
         TransactionConflictException.Code,
-        "the node that has the transaction can't be reached. Nothing of it has taken effect: run it again from BEGIN"
+        "the node that holds the transaction is unreachable. Nothing was applied. Retry the transaction from BEGIN"
     );
 
     // The savepoint that makes a group of statements atomic.
     private const string Savepoint = "_graft_command";
 
-    private readonly List<string> _kept = [];
+    private readonly List<string> _buffered = [];
     private SqlTransaction? _open;
 
     /// <summary>Whether <c>BEGIN</c> has been entered.</summary>
-    internal bool HasBegun => _kept.Count > 0;
+    internal bool HasBegun => _buffered.Count > 0;
 
     /// <summary>Whether the transaction is open on a node, where each statement runs immediately.</summary>
     internal bool IsOpen => _open is not null;
@@ -34,14 +34,14 @@ internal sealed class ShellTransaction : IAsyncDisposable
     internal bool IsLost { get; private set; }
 
     /// <summary>The buffered statements, to be sent as one request.</summary>
-    internal string Text => string.Join('\n', _kept);
+    internal string Text => string.Join('\n', _buffered);
 
     /// <summary>Creates the error for a statement entered after the transaction was lost.</summary>
     internal static FailureException WasRolledBack() =>
         new(
             new Failure(
                 FailureCode.Sql,
-                "the transaction was rolled back: end it by ROLLBACK, and run it again from BEGIN"
+                "the transaction was rolled back; enter ROLLBACK, then retry the transaction from BEGIN"
             )
             {
                 Outcome = Outcome.NotApplied,
@@ -49,9 +49,9 @@ internal sealed class ShellTransaction : IAsyncDisposable
         );
 
     /// <summary>Buffers a statement.</summary>
-    internal void Keep(string sql) => _kept.Add(sql);
+    internal void Keep(string sql) => _buffered.Add(sql);
 
-    /// <summary>Opens the transaction on a node and runs the buffered statements in it.</summary>
+    /// <summary>Opens an interactive transaction on a node and runs the buffered statements there.</summary>
     /// <param name="client">The client.</param>
     /// <param name="areKeysOff">Whether foreign key enforcement is off.</param>
     /// <param name="toStatement">Converts SQL text to a statement.</param>
@@ -76,14 +76,15 @@ internal sealed class ShellTransaction : IAsyncDisposable
                 cancellation
             );
         }
-        catch (Exception none) when (none is QueryFailedException or SqlFormatException or TransactionRefusedException)
+        catch (Exception exception)
+            when (exception is QueryFailedException or SqlFormatException or TransactionRefusedException)
         {
             // A member runs an older release, or the state machine isn't a database. Fall back to a single request.
             return null;
         }
 
-        SqlStatement[] kept = [.. _kept.Skip(1).Select(toStatement)];
-        return kept.Length > 0 && await ExecuteAsync(kept, cancellation) is { FirstFailure: not null } failed
+        SqlStatement[] buffered = [.. _buffered.Skip(1).Select(toStatement)];
+        return buffered.Length > 0 && await ExecuteAsync(buffered, cancellation) is { FirstFailure: not null } failed
             ? failed
             : null;
     }
@@ -93,25 +94,26 @@ internal sealed class ShellTransaction : IAsyncDisposable
     {
         try
         {
-            SqlAnswer answer = await _open!.ExecuteAsync(
+            SqlAnswer response = await _open!.ExecuteAsync(
                 new SqlRequest(statements) { AllOrNothing = true },
                 cancellation
             );
-            if (answer.Refusal is null)
+            if (response.Refusal is null)
             {
-                // If the transaction has ended, a statement rolled it back (OR ROLLBACK).
-                ForgetIfOver();
+                // If the transaction has ended here, a statement with an OR ROLLBACK clause caused a rollback.
+                ResetIfEnded();
             }
 
-            return answer;
+            return response;
         }
-        catch (TransactionRefusedException refused)
+        catch (TransactionRefusedException rejection)
         {
-            return new SqlAnswer([], 0, refused.Failure);
+            return new SqlAnswer([], 0, rejection.Failure);
         }
         catch (ReadFailedException)
         {
-            // Another node may be leader and respond, but it can only report that it doesn't have this transaction.
+            // Only the original node holds the transaction. Another node may be the leader by now, but can only report
+            // that the transaction is unknown.
             return new SqlAnswer([], 0, NodeLost);
         }
         finally
@@ -131,10 +133,10 @@ internal sealed class ShellTransaction : IAsyncDisposable
     )
     {
         var release = new SqlStatement($"RELEASE {Savepoint}");
-        SqlAnswer answer;
+        SqlAnswer response;
         try
         {
-            answer = await ExecuteAsync(
+            response = await ExecuteAsync(
                 [new SqlStatement($"SAVEPOINT {Savepoint}"), .. statements, release],
                 cancellation
             );
@@ -149,18 +151,18 @@ internal sealed class ShellTransaction : IAsyncDisposable
             throw;
         }
 
-        if (answer.FirstFailure is not null && IsOpen)
+        if (response.FirstFailure is not null && IsOpen)
         {
             // In an interactive transaction, an error only ends the request and keeps the effects of earlier
             // statements.
             await ExecuteAsync([new SqlStatement($"ROLLBACK TO {Savepoint}"), release], cancellation);
         }
 
-        return answer with
+        return response with
         {
             Results =
             [
-                .. answer
+                .. response
                     .Results.Where(result => result.Item != 0 && result.Item <= statements.Count)
                     .Select(static result => result.Item < 0 ? result : result with { Item = result.Item - 1 }),
             ],
@@ -175,9 +177,9 @@ internal sealed class ShellTransaction : IAsyncDisposable
             await _open!.CommitAsync(default, cancellation);
             return new SqlAnswer([], 0, null);
         }
-        catch (TransactionRefusedException refused)
+        catch (TransactionRefusedException rejection)
         {
-            return new SqlAnswer([], 0, refused.Failure);
+            return new SqlAnswer([], 0, rejection.Failure);
         }
         catch (ReadFailedException)
         {
@@ -187,14 +189,14 @@ internal sealed class ShellTransaction : IAsyncDisposable
         }
         finally
         {
-            ForgetIfOver();
+            ResetIfEnded();
         }
     }
 
-    /// <summary>Discards the buffered statements, and rolls back the transaction if it is open on a node.</summary>
+    /// <summary>Discards the buffered statements, and rolls back the transaction on the node, if one is open.</summary>
     public async ValueTask DisposeAsync()
     {
-        _kept.Clear();
+        _buffered.Clear();
         IsLost = false;
         if (_open is { } open)
         {
@@ -203,12 +205,12 @@ internal sealed class ShellTransaction : IAsyncDisposable
         }
     }
 
-    private void ForgetIfOver()
+    private void ResetIfEnded()
     {
         if (_open is { IsOpen: false })
         {
             _open = null;
-            _kept.Clear();
+            _buffered.Clear();
         }
     }
 }

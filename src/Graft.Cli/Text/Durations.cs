@@ -16,7 +16,7 @@ internal static class Durations
 
     internal static bool TryParse(string text, out TimeSpan length)
     {
-        foreach ((string unit, TimeSpan one) in Units)
+        foreach ((string unit, TimeSpan unitLength) in Units)
         {
             if (
                 text.EndsWith(unit, StringComparison.Ordinal)
@@ -26,10 +26,10 @@ internal static class Durations
                     CultureInfo.InvariantCulture,
                     out double count
                 )
-                && count * one.TotalDays < 10_000
+                && count * unitLength.TotalDays < 10_000
             )
             {
-                length = count * one;
+                length = count * unitLength;
                 return true;
             }
         }

@@ -5,7 +5,7 @@ namespace Graft.Cli;
 /// <summary>The version of this graft build.</summary>
 internal static class GraftVersion
 {
-    // Long enough to stay unique.
+    // Enough hex digits for an abbreviated commit hash to stay unique.
     private const int CommitLength = 12;
 
     // The build appends the commit after a plus sign.
@@ -17,7 +17,7 @@ internal static class GraftVersion
     /// <summary>The release version.</summary>
     internal static string Text => Parts[0];
 
-    /// <summary>The commit that this build is from, or empty if it was built outside a Git clone.</summary>
+    /// <summary>The commit that this build is from, or empty for a build outside a Git clone.</summary>
     internal static string Commit { get; } =
         Parts is [_, { Length: >= CommitLength } commit] ? commit[..CommitLength] : "";
 }

@@ -81,7 +81,7 @@ internal static class NumberText
         && text.IndexOf('.', StringComparison.Ordinal) is (1 or 2) and var point
         && text.Length - point <= 3;
 
-    /// <summary>Whether SQLite can convert the string to a number, even if it would not round-trip.</summary>
+    /// <summary>Whether SQLite can convert the string to a number, even one that would not round-trip.</summary>
     internal static bool IsNumber(string text) =>
         double.TryParse(
             text,
@@ -91,8 +91,8 @@ internal static class NumberText
         ) && text.AsSpan().ContainsAnyInRange('0', '9');
 
     /// <summary>
-    /// Whether storing a number changes its value: it has more digits than a REAL preserves, and can't be stored as an
-    /// integer.
+    /// Whether a number would be rounded when stored: the number has more digits than a REAL preserves, and can't be
+    /// stored as an integer.
     /// </summary>
     /// <param name="text">A number.</param>
     /// <param name="isReal">Whether the column stores only REAL values.</param>

@@ -9,7 +9,7 @@ internal static class ShellWord
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-./:,=@%+"
     );
 
-    /// <summary>Quotes a string as one POSIX shell word, if it needs quoting.</summary>
+    /// <summary>Quotes a string as one POSIX shell word, if necessary.</summary>
     internal static string Of(string text) =>
         text.Length > 0 && !text.AsSpan().ContainsAnyExcept(Plain)
             ? text

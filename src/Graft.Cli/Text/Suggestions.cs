@@ -24,12 +24,12 @@ internal static class Suggestions
         ];
 
     // The edit distance, counting insertions, deletions, substitutions and adjacent transpositions.
-    internal static int DistanceOf(string one, string other)
+    internal static int DistanceOf(string first, string second)
     {
-        int[,] cost = new int[one.Length + 1, other.Length + 1];
-        for (int i = 0; i <= one.Length; i++)
+        int[,] cost = new int[first.Length + 1, second.Length + 1];
+        for (int i = 0; i <= first.Length; i++)
         {
-            for (int j = 0; j <= other.Length; j++)
+            for (int j = 0; j <= second.Length; j++)
             {
                 if (i == 0 || j == 0)
                 {
@@ -37,18 +37,18 @@ internal static class Suggestions
                     continue;
                 }
 
-                bool isEqual = char.ToLowerInvariant(one[i - 1]) == char.ToLowerInvariant(other[j - 1]);
+                bool isEqual = char.ToLowerInvariant(first[i - 1]) == char.ToLowerInvariant(second[j - 1]);
                 cost[i, j] = Math.Min(
                     Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1,
                     cost[i - 1, j - 1] + (isEqual ? 0 : 1)
                 );
-                if (i > 1 && j > 1 && one[i - 1] == other[j - 2] && one[i - 2] == other[j - 1])
+                if (i > 1 && j > 1 && first[i - 1] == second[j - 2] && first[i - 2] == second[j - 1])
                 {
                     cost[i, j] = Math.Min(cost[i, j], cost[i - 2, j - 2] + 1);
                 }
             }
         }
 
-        return cost[one.Length, other.Length];
+        return cost[first.Length, second.Length];
     }
 }

@@ -39,7 +39,7 @@ internal static class ValueText
     internal static string CsvField(string text, bool isForSheet) =>
         CsvField(isForSheet && IsFormula(text) ? $"'{text}" : text);
 
-    // See https://owasp.org/www-community/attacks/CSV_Injection. Includes the full-width forms of the four symbols.
+    // See https://owasp.org/www-community/attacks/CSV_Injection. Includes the full-width forms of =, +, - and @.
     private static bool IsFormula(string text) =>
         text is ['=' or '+' or '-' or '@' or '\t' or '\r' or '\n' or '\uFF1D' or '\uFF0B' or '\uFF0D' or '\uFF20', ..]
         && !double.TryParse(

@@ -30,7 +30,7 @@ internal static class Words
         );
     }
 
-    /// <summary>Wraps text at spaces to the given width. A line can be longer if it has no space to break at.</summary>
+    /// <summary>Wraps text at spaces to the given width. A line without a space to break at can be longer.</summary>
     internal static IEnumerable<string> Wrap(string text, int width)
     {
         while (text.Length > width && text.LastIndexOf(' ', width) is var at and > 0)

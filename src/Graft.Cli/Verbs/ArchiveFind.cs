@@ -12,29 +12,33 @@ internal static class ArchiveFind
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         Argument<string> url = ArchiveVerb.Url();
-        var text = new Argument<string>("text") { Description = "A part of the SQL, or of a value" };
+        var text = new Argument<string>("text")
+        {
+            Description = "Text to search for in SQL statements and bound values",
+        };
         var since = new Option<string?>("--since")
         {
-            Description = "Only writes from this time on, in UTC, or for so long, such as 2h",
+            Description = "Search only writes since this time (UTC) or duration ago, such as 2h",
             HelpName = "time",
         };
         var input = new ArchiveInput();
-        var verb = new GraftVerb("find", "Find the write that did something, to go back to before it")
+        var verb = new GraftVerb("find", "Search the archive for a write to undo or roll back")
         {
             Arguments = { url, text },
             Options = { since },
             Examples = ["graft archive find /backups/graft \"DELETE FROM orders\" --since 2h"],
             Remarks =
             [
-                "Capitals, blanks and lines don't matter. A user is named if the login has limited",
-                "rights. Requests of more than 512 KiB and imported files aren't searched.",
+                "The search ignores case and differences in whitespace. The user is shown only",
+                "for writes made with restricted permissions. Requests larger than 512 KiB and",
+                "imported files aren't searched.",
             ],
         };
         input.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
             DateTimeOffset first = run.Typed.GetValue(since) is { } typed
-                ? MomentText.ReadTime(run, typed, since.Name)
+                ? RestorePointText.ReadTime(run, typed, since.Name)
                 : DateTimeOffset.MinValue;
             string searched = run.Typed.GetValue(text)!;
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
@@ -42,9 +46,9 @@ internal static class ArchiveFind
             {
                 using var scan = new LogScan(await input.FindAsync(run, archive, cancellation), first);
                 List<FoundWrite> writes = await SearchAsync(scan, searched, first, cancellation);
-                foreach (ArchiveException unread in scan.Unread)
+                foreach (ArchiveException error in scan.Unread)
                 {
-                    run.Inform($"{unread.Message} What only it has wasn't searched.");
+                    run.Inform($"{error.Message} Entries stored only in that object were not searched.");
                 }
 
                 return writes;
@@ -56,14 +60,16 @@ internal static class ArchiveFind
             );
             if (found.Count == 0)
             {
-                run.Inform("no write has this text");
+                run.Inform("no matching writes found");
                 return 0;
             }
 
-            string place = ShellWord.Of(archive.Url);
+            string quotedUrl = ShellWord.Of(archive.Url);
             string entry = found is [var only] ? $"{only.Index}" : "ENTRY";
-            run.Inform($"to see which rows it took: {run.Terminal.Name} archive undo {place} {entry} --dry-run");
-            run.Inform($"to go back: {run.Terminal.Name} restore {place} --before {entry} --to FILE");
+            run.Inform($"to see the affected rows: {run.Terminal.Name} archive undo {quotedUrl} {entry} --dry-run");
+            run.Inform(
+                $"to restore the earlier state: {run.Terminal.Name} restore {quotedUrl} --before {entry} --to FILE"
+            );
             return 0;
         });
     }
@@ -94,7 +100,7 @@ internal static class ArchiveFind
                 (IReadOnlyList<string>)
                     [
                         Words.Number(write.Index),
-                        MomentText.Of(write.Time),
+                        RestorePointText.Of(write.Time),
                         write.User ?? "-",
                         run.Format == OutputFormat.Table ? Short(write.Text, searched) : write.Text,
                     ]
@@ -105,11 +111,11 @@ internal static class ArchiveFind
     private static string Short(string text, string searched)
     {
         const int Head = 11;
-        const int Room = TextWidth - 4;
+        const int KeptWidth = TextWidth - 4;
         (text, searched) = (FoundWrite.OnOneLine(text), FoundWrite.OnOneLine(searched));
         int at = text.IndexOf(searched, StringComparison.OrdinalIgnoreCase);
-        string from = at <= Head || at + searched.Length <= Room ? text : $"{text[..Head]} ... {text[at..]}";
-        return from.Length <= TextWidth ? from : $"{from[..Room]} ...";
+        string from = at <= Head || at + searched.Length <= KeptWidth ? text : $"{text[..Head]} ... {text[at..]}";
+        return from.Length <= TextWidth ? from : $"{from[..KeptWidth]} ...";
     }
 
     private static string Json(List<FoundWrite> found) => JsonText.OfKind("FoundWrites", json =>
@@ -119,7 +125,7 @@ internal static class ArchiveFind
             {
                 json.WriteStartObject();
                 json.WriteNumber("index", write.Index);
-                json.WriteString("time", MomentText.ForScripts(write.Time));
+                json.WriteString("time", RestorePointText.ForScripts(write.Time));
                 json.WriteString("user", write.User);
                 json.WriteString("statement", write.Text);
                 json.WriteEndObject();

@@ -18,7 +18,7 @@ internal static class ArchiveUndo
     // Retries are needed because other clients can write between the comparison and the upload.
     private const int AttemptsMax = 10;
 
-    // The size of one query that checks restored rows.
+    // Limits for one query that verifies restored rows.
     private const int CheckedRowsMax = 1000;
     private const int CheckedBytesMax = 512 * 1024;
 
@@ -28,38 +28,42 @@ internal static class ArchiveUndo
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         Argument<string> url = ArchiveVerb.Url();
-        var entry = new Argument<string>("entry") { Description = "The write, from graft archive find" };
+        var entry = new Argument<string>("entry")
+        {
+            Description = "The entry number of the write, from graft archive find",
+        };
         var dryRun = new Option<bool>("--dry-run")
         {
-            Description = "Show which rows would come back, and change nothing",
+            Description = "Show which rows would be restored, without changing anything",
         };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the rows are written" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask for confirmation" };
         var input = new ArchiveInput();
-        var verb = new GraftVerb("undo", "Bring back the rows that one write has removed or changed")
+        var verb = new GraftVerb("undo", "Restore the rows that one write deleted or changed")
         {
             Arguments = { url, entry },
             Options = { dryRun, yes },
             Examples = ["graft archive undo /backups/graft 48214 --dry-run", "graft archive undo /backups/graft 48214"],
             Remarks =
             [
-                "Everything that was written since stays. A row that a later write has changed too is",
-                "left alone and listed. If a later row has the number of a removed one, that one comes",
-                "back under a new number, and what refers to it follows. Rows that the write added stay.",
-                "All rows come back in one transaction, or none does. Triggers can still reject a row and",
-                "maintain virtual tables such as full-text indexes, but their other writes are suspended.",
+                "All later writes are kept. A row that a later write also changed is skipped and",
+                "listed. If a newer row has taken the rowid of a deleted row, the deleted row is",
+                "restored with a new rowid, and references to it are updated. Rows that the write",
+                "inserted are kept. All rows are restored in one transaction. Triggers can still",
+                "reject a row and maintain virtual tables such as full-text indexes, but their",
+                "other writes are suspended.",
             ],
         };
         input.AddTo(verb);
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            LogIndex which = EntryNumber.Read(run.Typed.GetValue(entry), "undo")!.Value;
+            LogIndex entryIndex = EntryNumber.Read(run.Typed.GetValue(entry), "undo")!.Value;
             bool enforcesKeys = await QueryForeignKeysAsync(run, connection, cancellation);
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             FoundWrite write = await ArchiveFailure.CatchAsync(archive, async () =>
             {
                 GroupSource source = await input.FindAsync(run, archive, cancellation, connection.Client.Cluster);
-                return await ReplayAsync(run, source, which, scratch, cancellation);
+                return await ReplayAsync(run, source, entryIndex, scratch, cancellation);
             });
 
             string sql = scratch.PathOf("rows.sql");
@@ -75,21 +79,22 @@ internal static class ArchiveUndo
                     await run.Terminal.Data.WriteAsync(
                         run.IsJson
                             ? Json("UndoPlan", write, tables, null)
-                            : $"{plan}{(rows == 0 ? "there is nothing to bring back; " : "")}nothing was changed\n"
+                            : $"{plan}{(rows == 0 ? "no rows to restore; " : "")}nothing was changed\n"
                     );
                     return 0;
                 }
 
                 await ConfirmAsync(run, plan, isGiven: attempt > 1 || run.Typed.GetValue(yes), cancellation);
-                ThrowIfTooLong(archive, which, sql);
+                ThrowIfTooLong(archive, entryIndex, sql);
                 ulong index;
                 try
                 {
                     index = await DatabaseUpload.SendAsync(run, connection, sql, "the rows", cancellation);
                 }
-                catch (FailureException refused) when (attempt < AttemptsMax && refused.Failure.Facts.Any(IsConflict))
+                catch (FailureException exception)
+                    when (attempt < AttemptsMax && exception.Failure.Facts.Any(IsConflict))
                 {
-                    run.Inform("a row that was written meanwhile is in the way; the rows are compared again");
+                    run.Inform("a concurrent write conflicts with the undo; comparing the rows again");
                     continue;
                 }
 
@@ -98,7 +103,7 @@ internal static class ArchiveUndo
                 await run.Terminal.Data.WriteAsync(
                     run.IsJson
                         ? Json("Undone", write, tables, index)
-                        : $"{missed}{Words.Count(rows, "row")} brought back at index {Words.Number(index)}\n"
+                        : $"{missed}{Words.Count(rows, "row")} restored at index {Words.Number(index)}\n"
                 );
                 return 0;
             }
@@ -109,8 +114,8 @@ internal static class ArchiveUndo
         error.Contains("constraint failed", StringComparison.Ordinal)
         || error.Contains(RecoveryScript.Outdated, StringComparison.Ordinal);
 
-    // The script skips rows that were written after the comparison. To fail instead would never end on a busy table.
-    // Returns the lines that name them.
+    // Returns one output line for each row that the recovery script skipped because another client wrote the row after
+    // the comparison. If the script failed instead of skipping, an undo on a busy table might never succeed.
     private static async Task<string> FindMissedAsync(
         Invocation run,
         Connection connection,
@@ -129,8 +134,8 @@ internal static class ArchiveUndo
                 {
                     if (counts[at] is SqlRows count && count[0][0].Integer == 0)
                     {
-                        table.NoteMissed(batch[at]);
-                        lines.Append(TextTable.Clean($"{table.Name}: left alone: {table.Reasons[^1]}")).Append('\n');
+                        table.RecordSkipped(batch[at]);
+                        lines.Append(TextTable.Clean($"{table.Name}: skipped: {table.Reasons[^1]}")).Append('\n');
                     }
                 }
             }
@@ -160,35 +165,35 @@ internal static class ArchiveUndo
         CancellationToken cancellation
     )
     {
-        string why;
+        string reason;
         try
         {
-            SqlAnswer answer = await QueryAsync(
+            SqlAnswer response = await QueryAsync(
                 run,
                 connection,
                 [.. rows.Select(static row => SqlStatement.FromUtf8(Encoding.Latin1.GetBytes(row.Query)))],
                 cancellation
             );
-            if (answer.FirstFailure is null)
+            if (response.FirstFailure is null)
             {
-                return answer.Results;
+                return response.Results;
             }
 
-            why = answer.FirstFailure.Message;
+            reason = response.FirstFailure.Message;
         }
         catch (FailureException failed)
         {
-            why = failed.Failure.Message;
+            reason = failed.Failure.Message;
         }
 
         throw new FailureException(
             new Failure(
                 FailureCode.Error,
-                $"the undo was applied at index {Words.Number(index)}, but its rows can't be checked"
+                $"the undo was applied at index {Words.Number(index)}, but the restored rows could not be verified"
             )
             {
-                Facts = [why],
-                Hints = ["repeat the command with --dry-run to list the rows that were left alone"],
+                Facts = [reason],
+                Hints = ["repeat the command with --dry-run to list any skipped rows"],
             }
         );
     }
@@ -215,30 +220,30 @@ internal static class ArchiveUndo
         CancellationToken cancellation
     )
     {
-        SqlAnswer answer = await QueryAsync(run, connection, [new SqlStatement("PRAGMA foreign_keys")], cancellation);
-        return answer.FirstFailure is { } failure
+        SqlAnswer response = await QueryAsync(run, connection, [new SqlStatement("PRAGMA foreign_keys")], cancellation);
+        return response.FirstFailure is { } failure
             ? throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied))
-            : answer.Results is [SqlRows { Count: 1 } rows] && rows[0][0].Integer != 0;
+            : response.Results is [SqlRows { Count: 1 } rows] && rows[0][0].Integer != 0;
     }
 
     private static async Task<FoundWrite> ReplayAsync(
         Invocation run,
         GroupSource source,
-        LogIndex which,
+        LogIndex entryIndex,
         ScratchDirectory scratch,
         CancellationToken cancellation
     )
     {
         using var progress = new ReplayProgress(run);
         await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
-        await replay.GoToAsync(RestorePoint.Before(which), cancellation);
+        await replay.GoToAsync(RestorePoint.Before(entryIndex), cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("before.db"), cancellation);
-        await replay.GoToAsync(RestorePoint.After(which), cancellation);
+        await replay.GoToAsync(RestorePoint.After(entryIndex), cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("after.db"), cancellation);
         return replay.Read is { } entry && FoundWrite.Of(entry) is { } write
             ? write
             : throw new FailureException(
-                new Failure(FailureCode.Refused, $"entry {Words.Number(which.Value)} is no write of a client")
+                new Failure(FailureCode.Refused, $"entry {Words.Number(entryIndex.Value)} is not a client write")
             );
     }
 
@@ -266,7 +271,7 @@ internal static class ArchiveUndo
         catch (Exception failed) when (failed is DatabaseFileException or IOException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, "the rows can't be compared")
+                new Failure(FailureCode.Error, "failed to compare the rows")
                 {
                     Facts = [failed.Message.TrimEnd('.')],
                     Outcome = Outcome.NotApplied,
@@ -279,19 +284,19 @@ internal static class ArchiveUndo
     {
         string statement = FoundWrite.OnOneLine(write.Text);
         statement = statement.Length > StatementLength ? $"{statement[..StatementLength]} ..." : statement;
-        List<string> lines = [$"entry {Words.Number(write.Index)}, {MomentText.Of(write.Time)}: {statement}"];
+        List<string> lines = [$"entry {Words.Number(write.Index)}, {RestorePointText.Of(write.Time)}: {statement}"];
         foreach (RecoveredTable table in tables)
         {
             lines.AddRange(Lines(table).Select(line => $"  {table.Name}: {line}"));
             lines.AddRange(table.Samples.Select(static sample => $"    {sample}"));
             if (table.Left > 0)
             {
-                lines.Add($"  {table.Name}: {Words.Count(table.Left, "row")} left alone");
+                lines.Add($"  {table.Name}: {Words.Count(table.Left, "row")} skipped");
                 lines.AddRange(table.Reasons.Select(static reason => $"    {reason}"));
             }
         }
 
-        // Escape stored data, so that it can't fake output lines or control the terminal.
+        // Escape control characters, so that stored data can't fake output lines or control the terminal.
         return string.Concat(lines.Select(static line => $"{TextTable.Clean(line)}\n"));
     }
 
@@ -309,31 +314,28 @@ internal static class ArchiveUndo
 
         if (table.There > 0)
         {
-            yield return $"{Words.Count(table.There, "row")} as before already";
+            yield return $"{Words.Count(table.There, "row")} already in the original state";
         }
 
         if (table.Added > 0)
         {
-            yield return $"{Words.Count(table.Added, "row")} added by the write, which "
-                + (table.Added == 1 ? "stays" : "stay");
+            yield return $"{Words.Count(table.Added, "row")} inserted by the write will be kept";
             if (table.Inserted > 0)
             {
-                yield return "if the write has changed keys, these are the removed rows under their new keys. "
-                    + "Delete them afterwards";
+                yield return "if the write changed keys, the inserted rows are the deleted rows under their new keys. "
+                    + "Delete them after the undo";
             }
         }
 
         if (table.Updated > 0)
         {
-            yield return $"{Words.Count(table.Updated, "changed row")} "
-                + (table.Updated == 1 ? "becomes what it was" : "become what they were");
+            yield return $"{Words.Count(table.Updated, "changed row")} will be reverted";
         }
 
         if (table.Inserted > 0)
         {
-            yield return $"{Words.Count(table.Inserted, "removed row")} "
-                + (table.Inserted == 1 ? "comes back" : "come back")
-                + (table.Renumbered > 0 ? $", {Words.Number(table.Renumbered)} of them with a new number" : "");
+            yield return $"{Words.Count(table.Inserted, "deleted row")} will be restored"
+                + (table.Renumbered > 0 ? $", {Words.Number(table.Renumbered)} with a new rowid" : "");
         }
     }
 
@@ -345,24 +347,28 @@ internal static class ArchiveUndo
             return;
         }
 
-        var refusal = new Failure(FailureCode.Refused, "bringing rows back needs confirmation")
+        var refusal = new Failure(FailureCode.Refused, "restoring rows requires confirmation")
         {
             Outcome = Outcome.NotApplied,
-            Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
+            Hints = ["add --dry-run to see the plan, or --yes to apply it"],
         };
-        await ConfirmationPrompt.ConfirmAsync(run, $"{plan}Bring these rows back?", refusal, cancellation);
+        await ConfirmationPrompt.ConfirmAsync(run, $"{plan}Restore these rows?", refusal, cancellation);
     }
 
-    private static void ThrowIfTooLong(OpenArchive archive, LogIndex which, string sql)
+    private static void ThrowIfTooLong(OpenArchive archive, LogIndex entryIndex, string sql)
     {
         if (new FileInfo(sql).Length is > SqlBytesMax and var length)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, "these are too many rows for one transaction")
+                new Failure(FailureCode.Refused, "too many rows to restore in one transaction")
                 {
-                    Facts = [$"they have {Words.Bytes(length)}, and a node takes {Words.Bytes(SqlBytesMax)} at a time"],
+                    Facts =
+                    [
+                        $"the SQL script is {Words.Bytes(length)}, but a node accepts at most "
+                            + $"{Words.Bytes(SqlBytesMax)}",
+                    ],
                     Outcome = Outcome.NotApplied,
-                    Hints = [$"graft restore {ShellWord.Of(archive.Url)} --before {which.Value} --to FILE"],
+                    Hints = [$"graft restore {ShellWord.Of(archive.Url)} --before {entryIndex.Value} --to FILE"],
                 }
             );
         }
@@ -374,7 +380,7 @@ internal static class ArchiveUndo
     private static void Write(Utf8JsonWriter json, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index)
     {
         json.WriteNumber("entry", write.Index);
-        json.WriteString("time", MomentText.ForScripts(write.Time));
+        json.WriteString("time", RestorePointText.ForScripts(write.Time));
         json.WriteString("statement", write.Text);
         json.WriteStartArray("tables");
         foreach (RecoveredTable table in tables)

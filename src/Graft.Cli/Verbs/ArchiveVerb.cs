@@ -15,15 +15,20 @@ internal static class ArchiveVerb
     {
         Argument<string> url = Url();
         var input = new ArchiveInput();
-        var verb = new GraftVerb("archive", "Show which moments an archive can restore", VerbGroup.Safety)
+        var verb = new GraftVerb(
+            "archive",
+            "Inspect and use continuous backups (point-in-time recovery)",
+            VerbGroup.Safety
+        )
         {
             Arguments = { url },
             Examples = ["graft archive /backups/graft", "graft archive \"s3://acme/graft?region=eu-central-1\""],
             Remarks =
             [
-                "Nodes that were started with --archive send all writes there. This reads the",
-                "archive itself, so no node has to run. Times are UTC. The exit code is 8 if no",
-                "moment is there, one is missing in between, or something is damaged.",
+                "Nodes started with --archive copy all writes to the archive. This command lists",
+                "the restorable time ranges (in UTC). It reads the archive directly, so no node",
+                "needs to be running. The exit code is 8 if the archive has no restore point, has",
+                "a gap, or contains a corrupt object.",
             ],
         };
         input.AddTo(verb, isOfOne: false);
@@ -42,7 +47,8 @@ internal static class ArchiveVerb
     internal static Argument<string> Url() =>
         new("url")
         {
-            Description = "The folder, or s3://BUCKET/PREFIX?region=REGION, as graft start has it behind --archive",
+            Description =
+                "The archive directory or s3://BUCKET/PREFIX?region=REGION, as passed to graft start --archive",
         };
 
     private static async Task<List<Part>> ReadAsync(OpenArchive archive, CancellationToken cancellation)
@@ -56,10 +62,10 @@ internal static class ArchiveVerb
                 throw locked;
             }
 
-            var groups = new List<(GroupHistory, IReadOnlyList<ArchivedMoments>)>();
+            var groups = new List<(GroupHistory, IReadOnlyList<RestorePointRange>)>();
             foreach (GroupHistory history in found.Histories)
             {
-                groups.Add((history, await ArchivedMoments.ReadAsync(archive, history, cancellation)));
+                groups.Add((history, await RestorePointRange.ReadAsync(archive, history, cancellation)));
             }
 
             parts.Add(new Part(cluster, found, groups));
@@ -105,7 +111,7 @@ internal static class ArchiveVerb
     private sealed record Part(
         ClusterId Cluster,
         Inventory Found,
-        List<(GroupHistory History, IReadOnlyList<ArchivedMoments> Moments)> Groups
+        List<(GroupHistory History, IReadOnlyList<RestorePointRange> Moments)> Groups
     )
     {
         // A missing range before the first restore point is not a gap, because every archive starts somewhere.
@@ -125,8 +131,8 @@ internal static class ArchiveVerb
                     history.History.Group.ToString(),
                     history.History.Epoch.ToString(),
                     moments.IsThere ? "all" : "MISSING",
-                    moments.Since is { } since ? MomentText.Of(since) : "-",
-                    moments.Until is { } until ? MomentText.Of(until) : "-",
+                    moments.Since is { } since ? RestorePointText.Of(since) : "-",
+                    moments.Until is { } until ? RestorePointText.Of(until) : "-",
                     Words.Number(moments.Entries.First.Value),
                     Words.Number(moments.Entries.Last.Value),
                 ];
@@ -137,7 +143,7 @@ internal static class ArchiveVerb
             json.WriteString("cluster", Cluster.ToString());
             json.WriteNumber("bytes", Found.Bytes);
             json.WriteStartArray("groups");
-            foreach ((GroupHistory history, IReadOnlyList<ArchivedMoments> all) in Groups)
+            foreach ((GroupHistory history, IReadOnlyList<RestorePointRange> all) in Groups)
             {
                 json.WriteStartObject();
                 json.WriteString("group", history.Group.ToString());
@@ -158,16 +164,16 @@ internal static class ArchiveVerb
             json.WriteEndObject();
         }
 
-        private static void WriteMoments(Utf8JsonWriter json, string name, IEnumerable<ArchivedMoments> all)
+        private static void WriteMoments(Utf8JsonWriter json, string name, IEnumerable<RestorePointRange> all)
         {
             json.WriteStartArray(name);
-            foreach (ArchivedMoments moments in all)
+            foreach (RestorePointRange moments in all)
             {
                 json.WriteStartObject();
                 json.WriteNumber("first", moments.Entries.First.Value);
                 json.WriteNumber("last", moments.Entries.Last.Value);
-                json.WriteString("since", moments.Since is { } since ? MomentText.ForScripts(since) : null);
-                json.WriteString("until", moments.Until is { } until ? MomentText.ForScripts(until) : null);
+                json.WriteString("since", moments.Since is { } since ? RestorePointText.ForScripts(since) : null);
+                json.WriteString("until", moments.Until is { } until ? RestorePointText.ForScripts(until) : null);
                 json.WriteEndObject();
             }
 

@@ -12,16 +12,16 @@ internal static class ArchiveVerify
     {
         Argument<string> url = ArchiveVerb.Url();
         var input = new ArchiveInput();
-        var verb = new GraftVerb("verify", "Restore the newest moment on trial, check it, and delete it again")
+        var verb = new GraftVerb("verify", "Check that the latest restore point can be restored")
         {
             Arguments = { url },
             Examples = ["graft archive verify /backups/graft"],
             Remarks =
             [
-                "No node is asked or changed. The database is restored into the directory for",
-                "temporary files, which TMPDIR names and which needs room for about four databases.",
-                "It's read from beginning to end, and compared with the digest that the nodes have",
-                "written into the log last. The exit code is 0 only if all is well.",
+                "No node is contacted or changed. The database is restored into the temporary",
+                "directory (TMPDIR), which needs free space for about four times the database",
+                "size. The copy is read in full, compared with the last digest that the nodes",
+                "wrote to the log, and then deleted. The exit code is 0 only if all checks pass.",
             ],
         };
         input.AddTo(verb);
@@ -44,8 +44,8 @@ internal static class ArchiveVerify
                 string file = scratch.PathOf("restored.db");
                 await RestoredDatabase.CopyAsync(replay, file, cancellation);
                 LocalDatabase database = LocalDatabase.Check(file, run.SqliteLibrary);
-                var made = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false);
-                return new Trial(made, report, run.Terminal.Time.GetElapsedTime(begun));
+                var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false);
+                return new Trial(restored, report, run.Terminal.Time.GetElapsedTime(begun));
             });
             await run.Terminal.Out.WriteAsync(
                 run.IsJson ? trial.Json()
@@ -61,12 +61,12 @@ internal static class ArchiveVerify
         internal string Describe()
         {
             var text = new StringBuilder($"restored in {Durations.Format(Taken)}: {Made.Database.Summary}\n");
-            text.Append($"it has {Made.Place}\n");
+            text.Append($"contains {Made.Place}\n");
             text.Append(
                 Report is { } report
-                    ? $"the database is sound, and as {Words.Count(report.Nodes, "node")} had it after entry "
-                        + $"{Words.Number(report.Entry.Value)}\n"
-                    : "the database is sound; the nodes haven't compared theirs since the last snapshot\n"
+                    ? $"the database is intact, and matches the digest from {Words.Count(report.Nodes, "node")} "
+                        + $"at entry {Words.Number(report.Entry.Value)}\n"
+                    : "the database is intact; no digest to compare with was logged since the last base snapshot\n"
             );
             return text.ToString();
         }
@@ -75,7 +75,7 @@ internal static class ArchiveVerify
             {
                 json.WriteString("cluster", Made.Source.Cluster.ToString());
                 json.WriteNumber("entry", Made.Last.Value);
-                json.WriteString("time", MomentText.ForScripts(Made.Time));
+                json.WriteString("time", RestorePointText.ForScripts(Made.Time));
                 json.WriteNumber("seconds", Math.Round(Taken.TotalSeconds, 3));
                 json.WriteNumber("bytes", Made.Database.Bytes);
                 json.WriteNumber("tables", Made.Database.Tables.Count);

@@ -3,35 +3,38 @@ using System.Globalization;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft backup</c>.</summary>
+/// <summary><c>graft backup</c>: downloads a consistent copy of the database.</summary>
 internal static class BackupVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var path = new Argument<string>("file") { Description = "The file to write" };
+        var path = new Argument<string>("file") { Description = "The backup file to create" };
         var force = new Option<bool>("--force") { Description = "Replace an existing file" };
-        var stale = new Option<bool>("--stale-ok") { Description = "Copy what one node has, even without a majority" };
+        var stale = new Option<bool>("--stale-ok")
+        {
+            Description = "Back up one node's possibly stale data, even without a quorum",
+        };
         var database = new Option<string?>("--database")
         {
-            Description = "Which database, if the program of graft run has several",
+            Description = "The database to back up, if the application under graft run has several",
             HelpName = "name",
         };
-        var verb = new GraftVerb("backup", "Copy the database into a file", VerbGroup.Safety)
+        var verb = new GraftVerb("backup", "Back up the database to a file", VerbGroup.Safety)
         {
             Arguments = { path },
             Options = { force, stale, database },
             Examples = ["graft backup orders.db", "graft backup /backups/orders-$(date +%F).db -q || alert"],
             Remarks =
             [
-                "The file is an ordinary SQLite database with all data of one moment. Writes go",
-                "on meanwhile. The file gets its name only when it's complete and has been",
-                "checked.",
+                "The backup is an ordinary SQLite database with a consistent copy of all data.",
+                "Writes continue during the backup. The file appears under its final name only",
+                "after it has been fully downloaded and verified.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             long began = run.Terminal.Time.GetTimestamp();
-            Backup made = await Backup.FetchAsync(
+            Backup backup = await Backup.FetchAsync(
                 run,
                 connection,
                 run.Typed.GetValue(path)!,
@@ -42,23 +45,25 @@ internal static class BackupVerb
             );
             await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Backup", json =>
                     {
-                        json.WriteString("file", made.Database.Path);
-                        json.WriteNumber("bytes", made.Database.Bytes);
-                        json.WriteString("sha256", made.Hash);
-                        json.WriteNumber("index", made.Index);
-                        json.WriteString("node", made.Node.ToString());
-                        json.WriteNumber("tables", made.Database.Tables.Count);
-                        json.WriteNumber("rows", made.Database.Rows);
-                    }) : Describe(run, made, run.Terminal.Time.GetElapsedTime(began)));
+                        json.WriteString("file", backup.Database.Path);
+                        json.WriteNumber("bytes", backup.Database.Bytes);
+                        json.WriteString("sha256", backup.Hash);
+                        json.WriteNumber("index", backup.Index);
+                        json.WriteString("node", backup.Node.ToString());
+                        json.WriteNumber("tables", backup.Database.Tables.Count);
+                        json.WriteNumber("rows", backup.Database.Rows);
+                    }) : Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
             return 0;
         });
     }
 
-    private static string Describe(Invocation run, Backup made, TimeSpan elapsed) =>
+    private static string Describe(Invocation run, Backup backup, TimeSpan elapsed) =>
         run.IsQuiet
             ? ""
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"{made.Database.Path}  {made.Database.Summary}\ncopied from {made.Node} in {elapsed.TotalSeconds:0.0} s, with all writes up to index {Words.Number(made.Index)}\nchecked, without an error; sha256:\n{made.Hash}\n"
+                $"{backup.Database.Path}  {backup.Database.Summary}\ncopied from {backup.Node} in "
+                    + $"{elapsed.TotalSeconds:0.0} s, with all writes up to index {Words.Number(backup.Index)}\n"
+                    + $"verified, no errors found; sha256:\n{backup.Hash}\n"
             );
 }

@@ -4,7 +4,7 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft bench</c>: runs a workload and reports its outcomes and latency.</summary>
+/// <summary><c>graft bench</c>: runs a workload and reports throughput, latency and errors.</summary>
 internal static class BenchVerb
 {
     private const int ClientsMax = 10_000;
@@ -24,26 +24,26 @@ internal static class BenchVerb
         workload.CompletionSources.Add(Kinds);
         var clients = new Option<int?>("--clients")
         {
-            Description = "How many clients there are at the same time (default 16)",
+            Description = "Number of concurrent clients (default 16)",
             HelpName = "count",
         };
         var duration = new Option<string?>("--duration")
         {
-            Description = "How long to measure (default 10s)",
+            Description = "How long to run the benchmark (default 10s)",
             HelpName = "time",
         };
         var size = new Option<int?>("--size")
         {
-            Description = "Bytes of text in a row (default 128)",
+            Description = "Bytes of text per row (default 128)",
             HelpName = "bytes",
         };
         var rate = new Option<double?>("--rate")
         {
-            Description = "Requests a second, of all clients together (default: as many as possible)",
+            Description = "Total requests per second across all clients (default: unlimited)",
             HelpName = "count",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print what would be done, and do nothing" };
-        var verb = new GraftVerb("bench", "Measure how fast the cluster is", VerbGroup.Safety)
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without running the benchmark" };
+        var verb = new GraftVerb("bench", "Measure the cluster's throughput and latency", VerbGroup.Safety)
         {
             Options = { workload, clients, duration, size, rate, dryRun },
             Examples =
@@ -54,8 +54,8 @@ internal static class BenchVerb
             ],
             Remarks =
             [
-                $"The command writes rows to a table {BenchLoad.Table}, counts them at the end, and",
-                "drops the table. The exit code is 8 if a confirmed row is missing.",
+                $"The command writes rows to the table {BenchLoad.Table}, counts them at the end, and",
+                "drops the table. The exit code is 8 if an acknowledged row is missing.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -74,7 +74,7 @@ internal static class BenchVerb
                 RowBytes = Within(run.Typed.GetValue(size) ?? 128, RowBytesMax, "--size"),
                 Duration = Invocation.ReadDuration(run.Typed.GetValue(duration) ?? "10s", "--duration"),
                 Rate = run.Typed.GetValue(rate) is <= 0 or > 1e9
-                    ? throw Failure.Usage("--rate: expected a number above zero")
+                    ? throw Failure.Usage("--rate: must be greater than 0 and at most 1,000,000,000")
                     : run.Typed.GetValue(rate),
                 Sql = isSql ? await SqlInput.ReadFileAsync(kind[SqlPrefix.Length..], cancellation) : null,
             };
@@ -88,15 +88,19 @@ internal static class BenchVerb
     }
 
     internal static string Describe(BenchLoad load) =>
-        $"{load.Kind}, {Words.Count(load.Clients, "client")}, {(load.HasTable ? $"{load.RowBytes} B rows, " : "")}{Durations.Format(load.Duration)}{(load.Rate is { } rate ? string.Create(CultureInfo.InvariantCulture, $", {rate:0.###} a second") : "")}";
+        $"{load.Kind}, {Words.Count(load.Clients, "client")}, "
+        + $"{(load.HasTable ? $"{load.RowBytes} B rows, " : "")}{Durations.Format(load.Duration)}{(load.Rate is { } rate ? string.Create(CultureInfo.InvariantCulture, $", {rate:0.###} requests/s") : "")}";
 
     internal static string Report(BenchTally tally, TimeSpan elapsed)
     {
         Histogram latency = tally.Latency;
         return string.Create(
                 CultureInfo.InvariantCulture,
-                $"calls     {Words.Number(tally.Done)}   {tally.Done / elapsed.TotalSeconds:N0}/s   rejected {Words.Number(tally.Rejected)}   unknown {Words.Number(tally.Unknown)}\n"
-                    + $"latency   p50 {Histogram.Show(latency.At(0.5))}   p90 {Histogram.Show(latency.At(0.9))}   p99 {Histogram.Show(latency.At(0.99))}   p99.9 {Histogram.Show(latency.At(0.999))}   max {Histogram.Show(latency.Max)}\n"
+                $"calls     {Words.Number(tally.Done)}   {tally.Done / elapsed.TotalSeconds:N0}/s   rejected "
+                    + $"{Words.Number(tally.Rejected)}   unknown {Words.Number(tally.Unknown)}\n"
+                    + $"latency   p50 {Histogram.Show(latency.At(0.5))}   p90 {Histogram.Show(latency.At(0.9))}   "
+                    + $"p99 {Histogram.Show(latency.At(0.99))}   p99.9 {Histogram.Show(latency.At(0.999))}   max "
+                    + $"{Histogram.Show(latency.Max)}\n"
             ) + latency.Draw();
     }
 
@@ -107,14 +111,14 @@ internal static class BenchVerb
 
     private static async Task<int> PrintPlanAsync(Invocation run, BenchLoad load)
     {
-        string what = load.HasTable
-            ? $"create a table {BenchLoad.Table}, and drop it at the end"
-            : "run the statements of the file, and leave what they do";
+        string changes = load.HasTable
+            ? $"create the table {BenchLoad.Table}, and drop it at the end"
+            : "run the statements in the file, and keep their changes";
         await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("BenchPlan", json =>
                 {
                     json.WriteString("load", Describe(load));
-                    json.WriteString("changes", what);
-                }) : $"{Describe(load)}\nwould {what}\nnothing was done\n");
+                    json.WriteString("changes", changes);
+                }) : $"{Describe(load)}\nwould {changes}\nnothing was changed\n");
         return 0;
     }
 
@@ -156,16 +160,16 @@ internal static class BenchVerb
         {
             if (load.HasTable)
             {
-                // Drop the table even after Ctrl+C, because nothing else would clean it up.
+                // Drop the table even after Ctrl+C, because nothing else removes a leftover benchmark table.
                 await SqlAsync(connection, $"DROP TABLE {BenchLoad.Table}", CancellationToken.None);
             }
         }
 
-        if (tally.Done == 0 && tally.LastFailure is { } why)
+        if (tally.Done == 0 && tally.LastFailure is { } failure)
         {
             throw new FailureException(
-                FailureMap.Of(why, CallKind.Write, run.Seeds, run.Timeout, null)
-                    ?? new Failure(FailureCode.Error, why.Message)
+                FailureMap.Of(failure, CallKind.Write, run.Seeds, run.Timeout, null)
+                    ?? new Failure(FailureCode.Error, failure.Message)
             );
         }
 
@@ -177,7 +181,8 @@ internal static class BenchVerb
                 : Report(tally, elapsed)
                     + (
                         found is { } rows
-                            ? $"rows      {Words.Number(acknowledged)} acknowledged, {Words.Number(rows)} found{(isMissing ? ": SOME ARE LOST" : "")}; the table was dropped\n"
+                            ? $"rows      {Words.Number(acknowledged)} acknowledged, {Words.Number(rows)} "
+                                + $"found{(isMissing ? ": ROWS WERE LOST" : "")}; the table was dropped\n"
                             : ""
                     )
         );
@@ -196,9 +201,9 @@ internal static class BenchVerb
             when (failed.Failure.Message.Contains("already exists", StringComparison.Ordinal))
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"there is a table {BenchLoad.Table} already")
+                new Failure(FailureCode.Refused, $"table {BenchLoad.Table} already exists")
                 {
-                    Facts = ["another graft bench is running, or was killed"],
+                    Facts = ["another graft bench is running, or was killed before it could drop the table"],
                     Outcome = Outcome.NotApplied,
                     Hints = [$"graft command \"DROP TABLE {BenchLoad.Table}\""],
                 }
@@ -209,13 +214,13 @@ internal static class BenchVerb
     private static async Task SqlAsync(Connection connection, string sql, CancellationToken cancellation)
     {
         byte[] command = SqlWire.Encode(new SqlRequest([new SqlStatement(sql)]) { AllOrNothing = true });
-        SqlAnswer answer = await connection.CallAsync(
+        SqlAnswer response = await connection.CallAsync(
             CallKind.Write,
             async (client, cancel) =>
-                MachineAnswer.OfDatabase((await client.WriteAsync(command, default, cancel)).Answer),
+                StateMachineResponse.OfDatabase((await client.WriteAsync(command, default, cancel)).Answer),
             cancellation
         );
-        if (answer.FirstFailure is { } failure)
+        if (response.FirstFailure is { } failure)
         {
             throw new FailureException(FailureMap.OfSql(failure, sql, Outcome.NotApplied));
         }
@@ -224,19 +229,20 @@ internal static class BenchVerb
     private static async Task<long> CountAsync(Connection connection)
     {
         byte[] query = SqlWire.Encode(new SqlQuery([new SqlStatement($"SELECT count(*) FROM {BenchLoad.Table}")]));
-        SqlAnswer answer = await connection.CallAsync(
+        SqlAnswer response = await connection.CallAsync(
             CallKind.Read,
             async (client, cancel) =>
-                MachineAnswer.OfDatabase((await client.QueryAsync(query, default, default, cancel)).Answer),
+                StateMachineResponse.OfDatabase((await client.QueryAsync(query, default, default, cancel)).Answer),
             CancellationToken.None
         );
-        return ((SqlRows)answer.Results[0])[0][0].Integer;
+        return ((SqlRows)response.Results[0])[0][0].Integer;
     }
 
     private static string Line(BenchTally tally, TimeSpan elapsed) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{elapsed.TotalSeconds, 4:0}s  {tally.Done / elapsed.TotalSeconds:N0}/s   p99 {Histogram.Show(tally.Latency.At(0.99))}   rejected {tally.Rejected}   unknown {tally.Unknown}"
+            $"{elapsed.TotalSeconds, 4:0}s  {tally.Done / elapsed.TotalSeconds:N0}/s   p99 "
+                + $"{Histogram.Show(tally.Latency.At(0.99))}   rejected {tally.Rejected}   unknown {tally.Unknown}"
         );
 
     private static string Json(BenchLoad load, BenchTally tally, TimeSpan elapsed, long? found, bool isMissing) =>

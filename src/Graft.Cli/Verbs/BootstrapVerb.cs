@@ -9,13 +9,13 @@ internal static class BootstrapVerb
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
-    // On a non-loopback address, a node listens for existing members before it bootstraps (FoundingWatch). That alone
-    // exceeds the usual command timeout.
+    // On a non-loopback address, a node listens for existing members before bootstrapping (FoundingWatch). That wait
+    // alone exceeds the usual command timeout.
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     internal static GraftVerb Build(VerbBuilder verbs) =>
         verbs.With(
-            new GraftVerb("bootstrap", "Create the cluster, once, when its nodes wait for it", VerbGroup.Membership)
+            new GraftVerb("bootstrap", "Initialize a new cluster", VerbGroup.Membership)
             {
                 Examples =
                 [
@@ -24,10 +24,11 @@ internal static class BootstrapVerb
                 ],
                 Remarks =
                 [
-                    "The first node of -c creates the cluster, when all nodes of -c have said that",
-                    "they have no data. The others join it. If there is a cluster already, nothing",
-                    "changes, and the exit code is 0. If a node doesn't answer, the command waits for",
-                    "as long as --timeout says: that node may belong to a cluster.",
+                    "Run this command once, after starting the nodes. The first node in -c creates",
+                    "the cluster once all nodes in -c have reported that they have no data, and the",
+                    "other nodes then join. If the cluster already exists, nothing changes and the",
+                    "exit code is 0. An unreachable node might already belong to a cluster, so the",
+                    "command waits for that node until --timeout expires.",
                 ],
             },
             RunAsync
@@ -37,30 +38,34 @@ internal static class BootstrapVerb
     {
         long began = run.Terminal.Time.GetTimestamp();
         TimeSpan timeout = run.OutageTimeout == run.Timeout ? run.Timeout : DefaultTimeout;
-        string said = "";
-        bool wasTold = false;
+        string lastReason = "";
+        bool wasRequested = false;
         while (true)
         {
-            (ClusterId? found, bool isTold, string why) = await TryAsync(run, cancellation);
-            wasTold |= isTold;
+            (ClusterId? found, bool isRequested, string reason) = await TryAsync(run, cancellation);
+            wasRequested |= isRequested;
             if (found is { } cluster)
             {
-                await ReportAsync(run, cluster, wasTold);
+                await ReportAsync(run, cluster, wasRequested);
                 return 0;
             }
 
             if (run.Terminal.Time.GetElapsedTime(began) >= timeout)
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Unreachable, $"there was no cluster after {Durations.Format(timeout)}")
+                    new Failure(
+                        FailureCode.Unreachable,
+                        $"timed out after {Durations.Format(timeout)} waiting for the cluster"
+                    )
                     {
                         Facts =
                         [
-                            why.TrimEnd('.'),
-                            .. wasTold
+                            reason.TrimEnd('.'),
+                            .. wasRequested
                                 ?
                                 [
-                                    $"{run.Seeds.First} founds one as soon as all have answered, unless it's restarted before",
+                                    $"{run.Seeds.First} will still bootstrap the cluster once all nodes respond, "
+                                        + "unless it is restarted first",
                                 ]
                                 : Array.Empty<string>(),
                         ],
@@ -70,26 +75,26 @@ internal static class BootstrapVerb
                 );
             }
 
-            if (why != said)
+            if (reason != lastReason)
             {
-                said = why;
-                run.Inform($"waiting: {why}");
+                lastReason = reason;
+                run.Inform($"waiting: {reason}");
             }
 
             await Task.Delay(Pause, run.Terminal.Time, cancellation);
         }
     }
 
-    private static Task ReportAsync(Invocation run, ClusterId cluster, bool wasTold) =>
+    private static Task ReportAsync(Invocation run, ClusterId cluster, bool wasRequested) =>
         run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("ClusterReady", json =>
                 {
                     json.WriteString("cluster", cluster.ToString());
                     json.WriteString("address", run.Seeds.First.ToString());
-                    json.WriteBoolean("changed", wasTold);
+                    json.WriteBoolean("changed", wasRequested);
                 })
-            : wasTold ? $"{run.Seeds.First} belongs to cluster {cluster} now\n"
-            : $"{run.Seeds.First} belongs to cluster {cluster} already; nothing was changed\n"
+            : wasRequested ? $"{run.Seeds.First} is now a member of cluster {cluster}\n"
+            : $"{run.Seeds.First} is already a member of cluster {cluster}; nothing was changed\n"
         );
 
     // Try an ordinary client connection first, because a node that is already a member would reject and log a bootstrap
@@ -112,13 +117,17 @@ internal static class BootstrapVerb
             );
             return GroupInfo.TryRead(reply.Body.Span) is { Leader: not null }
                 ? (connection.Server.Cluster, false, "")
-                : (null, false, $"{first} belongs to cluster {connection.Server.Cluster}, which nobody leads now.");
+                : (
+                    null,
+                    false,
+                    $"{first} is a member of cluster {connection.Server.Cluster}, which currently has no leader."
+                );
         }
-        catch (HelloRefusedException refused) when (refused.Refusal.Code == RefusalCode.Unauthorized)
+        catch (HelloRefusedException rejection) when (rejection.Refusal.Code == RefusalCode.Unauthorized)
         {
-            throw NotAllowed(refused);
+            throw NotAllowed(rejection);
         }
-        catch (HelloRefusedException waits) when (waits.Refusal.Code == RefusalCode.NotReady)
+        catch (HelloRefusedException rejection) when (rejection.Refusal.Code == RefusalCode.NotReady)
         {
             return await RequestBootstrapAsync(run, cancellation);
         }
@@ -128,7 +137,8 @@ internal static class BootstrapVerb
         }
     }
 
-    // The bootstrap request lasts only until the node has a cluster or restarts, so send it on every attempt.
+    // A node remembers the bootstrap request only until the node joins a cluster or restarts, so resend the request on
+    // every attempt.
     private static async Task<(ClusterId? Found, bool IsTold, string Why)> RequestBootstrapAsync(
         Invocation run,
         CancellationToken cancellation
@@ -147,7 +157,7 @@ internal static class BootstrapVerb
             );
             return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
                 ? (null, true, waiting.Reason)
-                : (null, false, $"{run.Seeds.First} can't say what it waits for.");
+                : (null, false, $"{run.Seeds.First} sent an unrecognized response to the bootstrap request.");
         }
         catch (IOException failure)
         {
@@ -162,17 +172,17 @@ internal static class BootstrapVerb
     ) =>
         CallConnection.OpenAsync(
             new CallConnectionOptions { Expected = expected, Credential = run.Credential },
-            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsOfCalls }),
+            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls }),
             run.Seeds.First,
             run.Terminal.Time,
             cancellation
         );
 
-    private static FailureException NotAllowed(HelloRefusedException refused) =>
+    private static FailureException NotAllowed(HelloRefusedException rejection) =>
         new(
-            new Failure(FailureCode.Auth, "the node doesn't allow this")
+            new Failure(FailureCode.Auth, "the node denied access")
             {
-                Facts = [refused.Refusal.Text.TrimEnd('.')],
+                Facts = [rejection.Refusal.Text.TrimEnd('.')],
                 Outcome = Outcome.NotApplied,
                 Hints = ["graft help security"],
             }

@@ -4,18 +4,17 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft command</c>.</summary>
+/// <summary><c>graft command</c>: sends a write to the cluster.</summary>
 internal static class CommandVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var input = new SqlInput();
-        var goOn = new Option<bool>("--continue-on-error")
+        var continueOnError = new Option<bool>("--continue-on-error")
         {
-            Description =
-                "Go on after a statement with an error. Without this flag all statements take effect, or none",
+            Description = "Continue after a statement fails. By default, either all statements are applied or none is",
         };
-        var verb = new GraftVerb("command", "Execute command (write-only)", VerbGroup.Machine)
+        var verb = new GraftVerb("command", "Run SQL statements that modify the database", VerbGroup.Machine)
         {
             Examples =
             [
@@ -25,44 +24,44 @@ internal static class CommandVerb
             ],
             Remarks =
             [
-                "Several statements are one transaction. Each command takes effect once, even if",
-                "it had to be sent again.",
+                "Multiple statements run as one transaction. Each command is applied exactly",
+                "once, even if the request is retried.",
             ],
         };
         verb.Aliases.Add("exec");
         input.AddTo(verb);
-        verb.Options.Add(goOn);
+        verb.Options.Add(continueOnError);
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             SqlStatement statement = await input.ReadAsync(run, cancellation);
-            bool isOne = !run.Typed.GetValue(goOn);
+            bool isAtomic = !run.Typed.GetValue(continueOnError);
 
             // Split the statements here. SQLite can't find the end of a statement that fails to compile, and would skip
             // the rest of the text.
-            SqlStatement[] statements = isOne
+            SqlStatement[] statements = isAtomic
                 ? [statement]
                 : [.. SqlScript.Split(statement.Sql).Select(sql => statement with { Sql = sql.Trim() })];
-            var request = new SqlRequest(statements) { AllOrNothing = isOne };
+            var request = new SqlRequest(statements) { AllOrNothing = isAtomic };
             TimeSpan timeout = LongRequests.ScansWholeTable(statement.Sql) ? run.LongTimeout : default;
             WriteResult written = await connection.CallAsync(
                 CallKind.Write,
                 async (client, cancel) => await client.SendAsync(request, timeout, run.LongTimeout, cancel),
                 cancellation
             );
-            if (MachineAnswer.OfProgram(written.Answer) is { } said)
+            if (StateMachineResponse.OfProgram(written.Answer) is { } output)
             {
-                return await MachineAnswer.PrintAsync(run, said, written.Index.Value);
+                return await StateMachineResponse.PrintAsync(run, output, written.Index.Value);
             }
 
-            SqlAnswer answer = run.Shape.Pick(SqlWire.DecodeAnswer(written.Answer));
-            return await PrintAsync(run, written, answer, statements, isOne, connection.Elapsed);
+            SqlAnswer response = run.Shape.Pick(SqlWire.DecodeAnswer(written.Answer));
+            return await PrintAsync(run, written, response, statements, isAtomic, connection.Elapsed);
         });
     }
 
     /// <summary>Summarizes the combined result of a command's statements in one line.</summary>
-    internal static string Summarize(SqlAnswer answer, ulong index, TimeSpan elapsed)
+    internal static string Summarize(SqlAnswer response, ulong index, TimeSpan elapsed)
     {
-        long changed = answer.Results.Sum(result =>
+        long changed = response.Results.Sum(result =>
             result switch
             {
                 SqlChange change => change.RowsAffected,
@@ -70,7 +69,7 @@ internal static class CommandVerb
                 _ => 0,
             }
         );
-        long lastId = answer.Results.LastOrDefault(result => result is SqlChange or SqlRows) switch
+        long lastId = response.Results.LastOrDefault(result => result is SqlChange or SqlRows) switch
         {
             SqlChange change => change.LastRowId,
             SqlRows rows => rows.LastRowId,
@@ -78,23 +77,25 @@ internal static class CommandVerb
         };
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{Words.Count(changed, "row")} changed{(changed > 0 && lastId != 0 ? $", last id {lastId}" : "")}; committed at index {Words.Number(index)}, {elapsed.TotalMilliseconds:0.0} ms"
+            $"{Words.Count(changed, "row")} changed{(changed > 0 && lastId != 0 ? $", last id {lastId}" : "")}; "
+                + $"committed at index {Words.Number(index)}, {elapsed.TotalMilliseconds:0.0} ms"
         );
     }
 
     private static async Task<int> PrintAsync(
         Invocation run,
         WriteResult written,
-        SqlAnswer answer,
+        SqlAnswer response,
         SqlStatement[] statements,
-        bool isOne,
+        bool isAtomic,
         TimeSpan elapsed
     )
     {
-        if (answer.FirstFailure is { } failure)
+        if (response.FirstFailure is { } failure)
         {
-            bool isPartial = answer.Refusal is null && !isOne && answer.Results.Any(result => result is not SqlFailure);
-            await run.Terminal.Data.WriteAsync(isPartial && !run.IsJson ? AnswerText.Rows(answer, run.Shape) : "");
+            bool isPartial =
+                response.Refusal is null && !isAtomic && response.Results.Any(result => result is not SqlFailure);
+            await run.Terminal.Data.WriteAsync(isPartial && !run.IsJson ? AnswerText.Rows(response, run.Shape) : "");
             throw new FailureException(
                 FailureMap.OfSql(
                     failure,
@@ -106,7 +107,7 @@ internal static class CommandVerb
 
         if (run.IsJson)
         {
-            await run.Terminal.Data.WriteAsync(AnswerText.Json("CommandResult", answer, json =>
+            await run.Terminal.Data.WriteAsync(AnswerText.Json("CommandResult", response, json =>
                 {
                     json.WriteNumber("index", written.Index.Value);
                     json.WriteNumber("ms", Math.Round(elapsed.TotalMilliseconds, 1));
@@ -114,8 +115,8 @@ internal static class CommandVerb
             return 0;
         }
 
-        string rows = AnswerText.Rows(answer, run.Shape);
-        string summary = Summarize(answer, written.Index.Value, elapsed);
+        string rows = AnswerText.Rows(response, run.Shape);
+        string summary = Summarize(response, written.Index.Value, elapsed);
         if (rows.Length > 0)
         {
             await run.Terminal.Data.WriteAsync(rows);

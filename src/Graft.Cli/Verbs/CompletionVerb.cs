@@ -55,7 +55,7 @@ internal static class CompletionVerb
                   compadd -a found
                 }
                 compdef _graft graft
-                # Found by zsh itself, this file is the function, and the first to be asked.
+                # When zsh autoloads this file, the file itself is the function, so handle the first completion now.
                 [[ $funcstack[1] == _graft ]] && _graft
 
                 """,
@@ -79,9 +79,9 @@ internal static class CompletionVerb
 
                 """,
             _ => throw new FailureException(
-                new Failure(FailureCode.Usage, $"there is no completion for '{shell}'")
+                new Failure(FailureCode.Usage, $"unsupported shell '{shell}'")
                 {
-                    Facts = [$"shells: {string.Join(", ", Shells)}"],
+                    Facts = [$"supported shells: {string.Join(", ", Shells)}"],
                 }
             ),
         };

@@ -11,17 +11,14 @@ internal static class ConfigVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb(
-            "config",
-            "Show and change the settings of graft on this machine",
-            VerbGroup.Additional
-        )
+        var verb = new GraftVerb("config", "Show and change graft's local settings", VerbGroup.Additional)
         {
             Remarks =
             [
-                "A flag takes precedence over a variable, a variable over a file, and a file over",
-                "the default. A context is a cluster and its login, saved under a name. Choose",
-                "one with --context NAME, or with use-context for all commands.",
+                "Flags take precedence over environment variables, then configuration files, then",
+                "defaults. A context is a named set of cluster addresses and credentials. Select",
+                "one with --context NAME, or with use-context for all commands. For cluster-wide",
+                "settings, see graft configuration.",
             ],
         };
         verb.Subcommands.Add(Show(verbs));
@@ -58,10 +55,10 @@ internal static class ConfigVerb
                             }
 
                             json.WriteEndObject();
-                        }) : string.Concat(all.Select(static row => $"{row.Setting.Key}: {ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n")));
+                        }) : string.Concat(all.Select(static row => $"{row.Setting.Key}: " + $"{ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n")));
                 if (all.Length == 0)
                 {
-                    run.Inform("nothing is set, so the defaults are used; graft config explain lists them");
+                    run.Inform("no settings are configured; run graft config explain to list the defaults");
                 }
 
                 return 0;
@@ -73,7 +70,7 @@ internal static class ConfigVerb
     {
         var key = new Argument<string?>("setting")
         {
-            Description = "A setting, to explain it in full",
+            Description = "A setting to explain in detail",
             Arity = ArgumentArity.ZeroOrOne,
         };
         key.CompletionSources.Add([.. SettingCatalog.All.Select(static setting => setting.Key)]);
@@ -90,9 +87,9 @@ internal static class ConfigVerb
                 bool isNode = run.Typed.GetValue(ofNode);
                 if (run.Typed.GetValue(key) is { } name)
                 {
-                    Setting one = SettingCatalog.Find(name)
+                    Setting selected = SettingCatalog.Find(name)
                         ?? throw new FailureException(
-                            new Failure(FailureCode.Usage, $"there is no setting '{name}'")
+                            new Failure(FailureCode.Usage, $"unknown setting '{name}'")
                             {
                                 Facts = Suggestions.For(name, SettingCatalog.All.Select(static setting => setting.Key))
                                     is { Length: > 0 } near
@@ -102,7 +99,12 @@ internal static class ConfigVerb
                             }
                         );
                     await run.Terminal.Out.WriteAsync(
-                        One(run, one, Find(run, verbs, one, isNode), Sources(run, verbs, one, isNode))
+                        DescribeSetting(
+                            run,
+                            selected,
+                            Find(run, verbs, selected, isNode),
+                            Sources(run, verbs, selected, isNode)
+                        )
                     );
                     return 0;
                 }
@@ -134,7 +136,7 @@ internal static class ConfigVerb
 
     private static GraftVerb Paths(VerbBuilder verbs) =>
         verbs.With(
-            new GraftVerb("path", "List the configuration files. The first one takes precedence")
+            new GraftVerb("path", "List the configuration files, highest precedence first")
             {
                 Examples = ["graft config path"],
             },
@@ -158,7 +160,7 @@ internal static class ConfigVerb
                             }
 
                             json.WriteEndArray();
-                        }) : run.Shape.Of(["for", "file", "state"], all.Select(static row => (IReadOnlyList<string>)[row.For, row.Path, File.Exists(row.Path) ? "read" : "isn't there"])));
+                        }) : run.Shape.Of(["for", "file", "state"], all.Select(static row => (IReadOnlyList<string>)[row.For, row.Path, File.Exists(row.Path) ? "read" : "not " + "found"])));
                 return 0;
             }
         );
@@ -167,7 +169,7 @@ internal static class ConfigVerb
     {
         var name = new Argument<string?>("context")
         {
-            Description = "The context. Without it, the command lists all",
+            Description = "The context to use. Omit to list all contexts",
             Arity = ArgumentArity.ZeroOrOne,
         };
         name.CompletionSources.Add(_ =>
@@ -175,7 +177,7 @@ internal static class ConfigVerb
         );
         Option<bool> dryRun = DryRun();
         return verbs.With(
-            new GraftVerb(VerbNames.UseContext, "Choose the context for the next commands")
+            new GraftVerb(VerbNames.UseContext, "Set the default context for later commands")
             {
                 Arguments = { name },
                 Options = { dryRun },
@@ -196,20 +198,20 @@ internal static class ConfigVerb
                 if (!all.ContainsKey(chosen))
                 {
                     throw new FailureException(
-                        new Failure(FailureCode.Usage, $"there is no context '{chosen}'")
+                        new Failure(FailureCode.Usage, $"context '{chosen}' not found")
                         {
                             Facts =
                             [
                                 all.Count > 0
                                     ? $"contexts: {string.Join(", ", all.Keys.Order(StringComparer.Ordinal))}"
-                                    : "there is none yet",
+                                    : "no contexts are defined",
                             ],
                             Hints = [$"graft config {VerbNames.SetContext} {chosen} -c HOST:PORT"],
                         }
                     );
                 }
 
-                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"commands mean {chosen}", text =>
+                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"switched to context {chosen}", text =>
                     ContextEditor.Use(text, chosen)
                 );
             }
@@ -221,16 +223,16 @@ internal static class ConfigVerb
         var name = new Argument<string>("context") { Description = "The context's name" };
         Option<bool> dryRun = DryRun();
         return verbs.With(
-            new GraftVerb(VerbNames.SetContext, "Save a cluster and its login under a name")
+            new GraftVerb(VerbNames.SetContext, "Save cluster addresses and credentials as a named context")
             {
                 Arguments = { name },
                 Options = { dryRun },
                 Examples = ["graft config set-context production -c 10.0.0.1:8080 --ca ca.pem --user ada"],
                 Remarks =
                 [
-                    "This saves the flags that name the cluster and the login. Other values of the",
-                    "context stay as they were. Passwords and tokens aren't saved, only the names of",
-                    "their files.",
+                    "Saves the cluster, TLS and authentication flags that you pass. The context's",
+                    "other values are unchanged. Passwords and tokens aren't saved, only the paths of",
+                    "the files that contain them.",
                 ],
             },
             async (run, _) =>
@@ -257,7 +259,7 @@ internal static class ConfigVerb
                 if (typed.Length == 0)
                 {
                     throw Failure.Usage(
-                        "expected what to save, such as -c HOST:PORT",
+                        "nothing to save; specify at least one flag, such as -c HOST:PORT",
                         $"graft help config {VerbNames.SetContext}"
                     );
                 }
@@ -280,19 +282,24 @@ internal static class ConfigVerb
                     values[setting.Key] = setting.IsPath ? Path.GetFullPath(value) : value;
                 }
 
-                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"saved {context}", text =>
+                return await WriteAsync(run, run.Typed.GetValue(dryRun), $"saved context {context}", text =>
                     ContextEditor.Set(text, context, values)
                 );
             }
         );
     }
 
-    private static async Task<int> WriteAsync(Invocation run, bool isDryRun, string what, Func<string, string> change)
+    private static async Task<int> WriteAsync(
+        Invocation run,
+        bool isDryRun,
+        string summary,
+        Func<string, string> change
+    )
     {
         string path = run.Typed.GetValue<string?>("--config")
             ?? run.Terminal.Variable(ConfigFiles.Variable)
             ?? ConfigFiles.OfUser(run.Terminal)
-            ?? throw Failure.Usage("HOME isn't set, so graft can't find your files", "--config FILE names one");
+            ?? throw Failure.Usage("can't locate the configuration file because HOME isn't set", "add --config FILE");
         string changed = change(File.Exists(path) ? await File.ReadAllTextAsync(path, CancellationToken.None) : "");
 
         // Verify that the edited file still parses.
@@ -308,8 +315,10 @@ internal static class ConfigVerb
                     json.WriteString("path", path);
                     json.WriteBoolean("dryRun", isDryRun);
                 })
-            : isDryRun ? $"{changed}\nnothing was changed; this would be {ConfigFiles.Show(path, run.Terminal)}\n"
-            : $"{what}; {ConfigFiles.Show(path, run.Terminal)}\n"
+            : isDryRun
+                ? $"{changed}\nnothing was changed; the text above would be written to "
+                    + $"{ConfigFiles.Show(path, run.Terminal)}\n"
+            : $"{summary}; updated {ConfigFiles.Show(path, run.Terminal)}\n"
         );
         return 0;
     }
@@ -339,7 +348,7 @@ internal static class ConfigVerb
         }
 
         return all.Count == 0
-            ? "there is no context yet; graft config set-context NAME -c HOST:PORT makes one\n"
+            ? "no contexts are defined; create one with graft config set-context NAME -c HOST:PORT\n"
             : run.Shape.Of(
                 ["context", "cluster", "login"],
                 all.Select(row =>
@@ -358,7 +367,7 @@ internal static class ConfigVerb
             );
     }
 
-    private static string One(Invocation run, Setting setting, FoundSetting? found, FoundSetting[] places)
+    private static string DescribeSetting(Invocation run, Setting setting, FoundSetting? found, FoundSetting[] sources)
     {
         if (run.IsJson)
         {
@@ -368,15 +377,16 @@ internal static class ConfigVerb
         string flag = setting.Flag.Length > 0 ? setting.Flag : "-";
         string[] lines =
         [
-            $"{setting.Key} = {Display(setting, found)}   {(found is { } said ? $"from {said.Source}" : "the default")}",
+            $"{setting.Key} = {Display(setting, found)}   "
+                + $"{(found is { } effective ? $"from {effective.Source}" : "the default")}",
             .. Words.Wrap($"{setting.Description}.", 78),
             $"  flag      {flag}",
             $"  variable  {setting.Variable}",
-            $"  file      {(setting.IsSecret ? "no: a secret isn't written there" : $"{setting.Key}: ...")}",
+            $"  file      {(setting.IsSecret ? "not allowed, because the value is a secret" : $"{setting.Key}: ...")}",
             $"  default   {(setting.Default.Length > 0 ? setting.Default : "-")}",
-            .. places
-                .Where(place => found is { } winner && place != winner)
-                .Select(place => $"  not used  {(setting.IsSecret ? "***" : place.Value)}, from {place.Source}"),
+            .. sources
+                .Where(source => found is { } winner && source != winner)
+                .Select(source => $"  not used  {(setting.IsSecret ? "***" : source.Value)}, from {source.Source}"),
         ];
         return $"{string.Join('\n', lines)}\n";
     }
@@ -386,10 +396,10 @@ internal static class ConfigVerb
         json.WriteString("key", setting.Key);
         json.WriteString(
             "value",
-            found is { } said
+            found is { } effective
                 ? setting.IsSecret
                     ? "***"
-                    : ValueOf(setting, said.Value)
+                    : ValueOf(setting, effective.Value)
                 : setting.Default
         );
         json.WriteString("source", found?.Source ?? "default");
@@ -426,10 +436,10 @@ internal static class ConfigVerb
             : null;
 
     private static string Display(Setting setting, FoundSetting? found) =>
-        found is { } said
+        found is { } effective
             ? setting.IsSecret
                 ? "***"
-                : ValueOf(setting, said.Value)
+                : ValueOf(setting, effective.Value)
             : setting.Default.Length > 0
                 ? setting.Default
                 : "-";
@@ -442,8 +452,8 @@ internal static class ConfigVerb
             : value;
 
     private static Option<bool> OfNode() =>
-        new("--node") { Description = "Settings of a node that you would start in this directory" };
+        new("--node") { Description = "Show the settings for a node started in this directory" };
 
     private static Option<bool> DryRun() =>
-        new("--dry-run") { Description = "Print the new configuration file, and change nothing" };
+        new("--dry-run") { Description = "Print the new configuration file without saving it" };
 }

@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft configuration</c>. For compatibility, it prints JSON regardless of the output format.</summary>
+/// <summary><c>graft configuration</c>. For compatibility, the output is always JSON.</summary>
 internal static class ConfigurationVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
@@ -14,16 +14,16 @@ internal static class ConfigurationVerb
                 Examples = ["graft configuration -c 127.0.0.1:8080"],
                 Remarks =
                 [
-                    "A cluster has three settings in common: its members, which graft member changes,",
-                    "its time zone, and drop-table-cascade. Every other setting belongs to a node,",
-                    "which reads it when it starts: graft config explain --node.",
+                    "Three settings are cluster-wide: the membership (see graft member), the time",
+                    "zone, and drop-table-cascade. All other settings are per node and are read at",
+                    "startup. To list them, run graft config explain --node.",
                 ],
             },
             ShowAsync
         );
         verb.Subcommands.Add(
             verbs.Calling(
-                new GraftVerb("show", "The same as graft configuration") { Examples = ["graft configuration show"] },
+                new GraftVerb("show", "Same as graft configuration") { Examples = ["graft configuration show"] },
                 ShowAsync
             )
         );
@@ -31,8 +31,8 @@ internal static class ConfigurationVerb
         return verb;
     }
 
-    // Most settings are per node, because a setting that needs a quorum to change can't be fixed when it is what
-    // prevents the quorum.
+    // Most settings are per node. If changing a setting required a quorum, a bad value that prevents a quorum could
+    // never be fixed.
     private static GraftVerb Set(VerbBuilder verbs)
     {
         var setting = new Argument<string>("setting") { Description = "name=value" };
@@ -53,14 +53,14 @@ internal static class ConfigurationVerb
             ],
             Remarks =
             [
-                "The time zone is what SQL takes for 'localtime', the same on every node. Stored",
-                "values stay as they are. When the rules of your zone change, update the time",
-                "zone data of this machine (tzdata), and set it again.",
+                "The time zone defines 'localtime' in SQL on every node. Changing the zone does",
+                "not change stored values. When the rules of your zone change, update the time",
+                "zone data (tzdata) on this machine, and set the zone again.",
                 "With drop-table-cascade=on, DROP TABLE runs foreign key actions such as ON",
-                "DELETE CASCADE. It is off by default, so that a migration can rebuild a table",
+                "DELETE CASCADE. The default is off, so that a migration can rebuild a table",
                 "without losing the rows that reference it.",
-                "Each node reads its other settings when it starts, so you can correct one even",
-                "if the cluster has no majority. Change one node after the other.",
+                "Each node reads all other settings at startup, so you can correct them even if",
+                "the cluster has no quorum. Change and restart one node at a time.",
             ],
         };
         return verbs.Calling(verb, (run, connection, cancellation) =>
@@ -85,7 +85,7 @@ internal static class ConfigurationVerb
                             FailureCode.Usage,
                             parts.Length < 2
                                 ? $"expected name=value, found '{parts[0]}'"
-                                : $"a node has no setting '{parts[0]}'"
+                                : $"unknown setting '{parts[0]}'"
                         )
                         {
                             Facts = Suggestions.For(
@@ -104,12 +104,13 @@ internal static class ConfigurationVerb
             throw new FailureException(
                 new Failure(
                     FailureCode.Refused,
-                    $"{found.Key} is a setting of each node, which reads it when it starts"
+                    $"{found.Key} is a per-node setting and can't be changed while the node is running"
                 )
                 {
                     Facts =
                     [
-                        $"on one node after the other: put '{found.Key}: {parts[1]}' into its graft.yml, end it with SIGTERM, and start it again",
+                        $"on one node at a time, add '{found.Key}: {parts[1]}' to graft.yml, stop the process with "
+                            + "SIGTERM, and start the node again",
                     ],
                     Outcome = Outcome.NotApplied,
                     Hints = [$"graft config explain {found.Key} --node"],

@@ -10,13 +10,13 @@ internal static class ConfirmationPrompt
     /// <param name="question">The question, without the list of choices.</param>
     /// <param name="refusal">The failure to report if the user declines or can't be prompted.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    /// <exception cref="FailureException">The action was not confirmed, and nothing is changed.</exception>
+    /// <exception cref="FailureException">The action was not confirmed.</exception>
     internal static Task ConfirmAsync(
         Invocation run,
         string question,
         Failure refusal,
         CancellationToken cancellation
-    ) => ConfirmAsync(run, $"{question} [y/N] ", static answer => answer is "y" or "Y" or "yes", refusal, cancellation);
+    ) => ConfirmAsync(run, $"{question} [y/N] ", static reply => reply is "y" or "Y" or "yes", refusal, cancellation);
 
     /// <summary>Asks the user to confirm by typing a specific word, which is hard to do by accident.</summary>
     internal static Task ConfirmWithWordAsync(
@@ -25,12 +25,12 @@ internal static class ConfirmationPrompt
         string word,
         Failure refusal,
         CancellationToken cancellation
-    ) => ConfirmAsync(run, $"{question}: ", answer => answer?.Trim() == word, refusal, cancellation);
+    ) => ConfirmAsync(run, $"{question}: ", reply => reply?.Trim() == word, refusal, cancellation);
 
     private static async Task ConfirmAsync(
         Invocation run,
         string question,
-        Predicate<string?> isMeant,
+        Predicate<string?> isConfirmed,
         Failure refusal,
         CancellationToken cancellation
     )
@@ -38,7 +38,7 @@ internal static class ConfirmationPrompt
         if (run.Terminal.IsInputTerminal && !run.IsJson)
         {
             await run.Terminal.Error.WriteAsync(question);
-            if (isMeant(await run.Terminal.In.ReadLineAsync(cancellation)))
+            if (isConfirmed(await run.Terminal.In.ReadLineAsync(cancellation)))
             {
                 return;
             }

@@ -17,18 +17,18 @@ internal static class DashboardVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var opens = new Option<bool>("--open") { Description = "Open it in the browser, too" };
+        var opens = new Option<bool>("--open") { Description = "Also open the URL in a browser" };
         return verbs.With(
-            new GraftVerb("dashboard", "Print the address of the console", VerbGroup.Start)
+            new GraftVerb("dashboard", "Print the URL of the web console", VerbGroup.Start)
             {
                 Aliases = { "console" },
                 Options = { opens },
                 Examples = ["graft dashboard", "graft dashboard --open"],
                 Remarks =
                 [
-                    "Every node has the same console. If your cluster asks for logins, open the",
-                    "address within five minutes. It logs your browser in once, as the command's",
-                    "user. graft console does the same.",
+                    "Every node serves the same console. If the cluster requires authentication, the",
+                    "URL contains a one-time login link for your user, valid for five minutes.",
+                    "graft console is an alias of this command.",
                 ],
             },
             async (run, cancellation) =>
@@ -46,8 +46,9 @@ internal static class DashboardVerb
                 if (!isServed)
                 {
                     run.Inform(
-                        $"{http.Node} was started with --ui off, or with an older version. "
-                            + $"In a terminal: {run.Terminal.Name} status --watch"
+                        $"{http.Node} does not serve the console: the node was started with --ui off, or runs an "
+                            + "older version. To monitor the cluster in a terminal, run: "
+                            + $"{run.Terminal.Name} status --watch"
                     );
                 }
                 else if (run.Typed.GetValue(opens))
@@ -64,7 +65,7 @@ internal static class DashboardVerb
     {
         try
         {
-            using HttpResponseMessage answer = await http.SendAsync(
+            using HttpResponseMessage response = await http.SendAsync(
                 HttpMethod.Get,
                 Page,
                 null,
@@ -73,9 +74,9 @@ internal static class DashboardVerb
             );
             return true;
         }
-        catch (FailureException refused) when (refused.Failure.Code is FailureCode.Incompatible or FailureCode.Auth)
+        catch (FailureException exception) when (exception.Failure.Code is FailureCode.Incompatible or FailureCode.Auth)
         {
-            // An older node demands authentication before reporting that the page doesn't exist.
+            // An older node requires authentication before reporting that the page doesn't exist.
             return false;
         }
     }
@@ -90,17 +91,17 @@ internal static class DashboardVerb
 
         try
         {
-            using HttpResponseMessage answer = await http.SendAsync(
+            using HttpResponseMessage response = await http.SendAsync(
                 HttpMethod.Post,
                 "api/v1/login/link",
                 null,
                 cancellation
             );
-            using JsonDocument made = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancellation));
-            return made.RootElement.GetProperty("link").GetString();
+            using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
+            return document.RootElement.GetProperty("link").GetString();
         }
-        catch (FailureException refused)
-            when (run.Credential is null && refused.Failure.Code is FailureCode.Auth or FailureCode.NoQuorum)
+        catch (FailureException exception)
+            when (run.Credential is null && exception.Failure.Code is FailureCode.Auth or FailureCode.NoQuorum)
         {
             return null;
         }
@@ -121,10 +122,11 @@ internal static class DashboardVerb
         {
             // Ctrl+C: the user chose not to wait any longer for the browser.
         }
-        catch (Exception missing)
-            when (missing is Win32Exception or InvalidOperationException or IOException or UnauthorizedAccessException)
+        catch (Exception exception)
+            when (exception is Win32Exception or InvalidOperationException or IOException or UnauthorizedAccessException
+            )
         {
-            run.Inform("no browser could be opened here; copy the address");
+            run.Inform("could not open a browser; open the URL manually");
         }
     }
 }

@@ -13,23 +13,24 @@ internal static class DemoVerb
     {
         var nodes = new Option<int?>("--nodes")
         {
-            Description = $"How many nodes, 1 to {NodesMax} (default 3)",
+            Description = $"Number of nodes, 1 to {NodesMax} (default 3)",
             HelpName = "count",
         };
         var seconds = new Option<double?>("--seconds")
         {
-            Description = "End after this time. Without it, q or Ctrl+C ends the demo",
+            Description = "Stop after this many seconds (default: run until q or Ctrl+C)",
             HelpName = "count",
         };
-        var keep = new Option<bool>("--keep") { Description = "Keep the data at the end" };
+        var keep = new Option<bool>("--keep") { Description = "Keep the data when the demo exits" };
         var data = new Option<string?>("--data")
         {
-            Description = "Keep the data in this directory. The next demo with it continues there",
+            Description = "Store the data in this directory, and resume from any data that is already there",
             HelpName = "dir",
         };
         var port = new Option<int?>("--port")
         {
-            Description = "Port of the first node; the others have the next ones. 0 takes any free port (default 8080)",
+            Description =
+                "Port of the first node; the other nodes use the following ports. 0 picks free ports (default 8080)",
             HelpName = "port",
         };
         var verb = new GraftVerb("demo", "Try a local cluster of 3 nodes with sample data", VerbGroup.Start)
@@ -38,8 +39,8 @@ internal static class DemoVerb
             Examples = ["graft demo", "graft demo --nodes 5", "graft demo --no-input --seconds 10"],
             Remarks =
             [
-                "Each node is a process of its own. At the end nothing is left, unless you use",
-                "--keep or --data.",
+                "Each node runs as a separate process. The data is deleted when the demo exits,",
+                "unless you use --keep or --data.",
             ],
         };
         return verbs.With(verb, async (run, cancellation) =>
@@ -53,7 +54,7 @@ internal static class DemoVerb
             double? length = run.Typed.GetValue(seconds);
             if (length is <= 0 or > 1e6)
             {
-                throw Failure.Usage($"--seconds: expected a number above zero, found {length}");
+                throw Failure.Usage($"--seconds: expected a positive number up to 1000000, found {length}");
             }
 
             int first = run.Typed.GetValue(port) ?? 8080;
@@ -77,8 +78,8 @@ internal static class DemoVerb
             {
                 await run.Terminal.Out.WriteAsync(
                     keeps
-                        ? $"Stopped. The data is in {directory}; go on with: graft demo --data {directory}\n"
-                        : "Stopped. Data removed. Keep it next time: graft demo --keep\n"
+                        ? $"Stopped. The data is in {directory}. To resume, run: graft demo --data {directory}\n"
+                        : "Stopped. Data deleted. To keep the data next time, run: graft demo --keep\n"
                 );
             }
 
@@ -96,11 +97,11 @@ internal static class DemoVerb
     {
         await using (demo)
         {
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            patience.CancelAfter(StartTimeout);
+            using var startTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            startTimeout.CancelAfter(StartTimeout);
             try
             {
-                await demo.StartAsync(patience.Token);
+                await demo.StartAsync(startTimeout.Token);
                 await demo.WatchAsync(length, noInput ? null : DemoKeys.Listen(run.Terminal), cancellation);
             }
             catch (Exception thrown) when (thrown is GraftException or OperationCanceledException)
@@ -108,7 +109,7 @@ internal static class DemoVerb
                 if (!cancellation.IsCancellationRequested)
                 {
                     throw new FailureException(
-                        new Failure(FailureCode.Error, "the demo didn't get up") { Facts = [thrown.Message] }
+                        new Failure(FailureCode.Error, "the demo cluster failed to start") { Facts = [thrown.Message] }
                     );
                 }
             }

@@ -9,21 +9,21 @@ internal static class DoctorVerb
     {
         var data = new Option<string[]>("--data")
         {
-            Description = "Check a node's data directory too. Without -c, check only that; may be repeated",
+            Description = "Also check this data directory. Without -c, skip the cluster checks; may be repeated",
             HelpName = "dir",
         };
         var age = new Option<string?>("--backup-age")
         {
-            Description = "Warn if the last backup is older (default 2d); off if you don't use graft backup",
+            Description = "Warn if the last backup is older than this (default 2d); off if you don't use graft backup",
             HelpName = "time",
         };
         var keyTime = new Option<string?>(ForeignKeyChecks.Option)
         {
-            Description = "How long to search for orphaned rows (default 10s); off skips the check of foreign keys",
+            Description = "Time limit for the search for orphaned rows (default 10s); off skips the foreign key check",
             HelpName = "time",
         };
-        var strict = new Option<bool>("--strict") { Description = "The exit code is 8 for warnings too" };
-        var verb = new GraftVerb("doctor", "Check the cluster, and say what to do", VerbGroup.Safety)
+        var strict = new Option<bool>("--strict") { Description = "Also exit with code 8 on warnings" };
+        var verb = new GraftVerb("doctor", "Check the cluster for problems and suggest fixes", VerbGroup.Safety)
         {
             Options = { data, age, keyTime, strict },
             Examples =
@@ -32,7 +32,7 @@ internal static class DoctorVerb
                 "graft doctor --data graft-data/127.0.0.1-8080",
                 "graft doctor -q --strict || alert",
             ],
-            Remarks = ["It changes nothing. The exit code is 8 if you have to do something."],
+            Remarks = ["This command changes nothing. The exit code is 8 if a check fails."],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
@@ -42,7 +42,9 @@ internal static class DoctorVerb
                 "off" => null,
                 var typed => Durations.TryParse(typed, out TimeSpan length)
                     ? length
-                    : throw Failure.Usage($"--backup-age: expected a time such as 24h or 7d, or off, found '{typed}'"),
+                    : throw Failure.Usage(
+                        $"--backup-age: expected a duration such as 24h or 7d, or off, found '{typed}'"
+                    ),
             };
             TimeSpan? keyLimit = run.Typed.GetValue(keyTime) switch
             {
@@ -51,7 +53,7 @@ internal static class DoctorVerb
                 var typed => Durations.TryParse(typed, out TimeSpan length) && length > TimeSpan.Zero
                     ? length
                     : throw Failure.Usage(
-                        $"{ForeignKeyChecks.Option}: expected a time such as 30s or 5m, or off, found '{typed}'"
+                        $"{ForeignKeyChecks.Option}: expected a duration such as 30s or 5m, or off, found '{typed}'"
                     ),
             };
             string[] directories = run.Typed.GetValue(data) ?? [];
@@ -77,7 +79,7 @@ internal static class DoctorVerb
                         json.WriteNumber("failures", failures);
                         json.WriteNumber("warnings", warnings);
                         checks.WriteJson(json);
-                    }) : $"{checks}\n{checks.Count(CheckLevel.Ok)} ok, {Words.Count(warnings, "warning")}, {Words.Count(failures, "failure")}\n");
+                    }) : $"{checks}\n" + $"{checks.Count(CheckLevel.Ok)} ok, " + $"{Words.Count(warnings, "warning")}, " + $"{Words.Count(failures, "failure")}\n");
             return failures > 0 || (warnings > 0 && run.Typed.GetValue(strict)) ? (int)FailureCode.Findings : 0;
         });
     }

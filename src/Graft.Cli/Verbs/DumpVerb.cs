@@ -13,7 +13,10 @@ internal static class DumpVerb
             Description = "Print only these tables (default: all)",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var stale = new Option<bool>("--stale-ok") { Description = "Copy what one node has, even without a majority" };
+        var stale = new Option<bool>("--stale-ok")
+        {
+            Description = "Read one node's local data, which may be stale; works without a quorum",
+        };
         var verb = new GraftVerb("dump", "Print the database as SQL", VerbGroup.Safety)
         {
             Arguments = { tables },
@@ -21,9 +24,9 @@ internal static class DumpVerb
             Examples = ["graft dump > orders.sql", "graft dump users | sqlite3 users.db"],
             Remarks =
             [
-                "All data of one moment, as SQL that sqlite3, graft restore and graft import can",
-                "read. The command needs space for a copy in this machine's directory for",
-                "temporary files.",
+                "Prints a consistent snapshot as SQL that sqlite3, graft restore and graft import",
+                "can read. This machine's temporary directory must have enough disk space for a",
+                "copy of the database.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -36,12 +39,12 @@ internal static class DumpVerb
             {
                 foreach (string omitted in file.Dump(run.Terminal.Data, run.Typed.GetValue(tables) ?? []))
                 {
-                    run.Inform($"left out: {omitted}");
+                    run.Inform($"skipped: {omitted}");
                 }
             }
-            catch (ArgumentException unknown)
+            catch (ArgumentException exception)
             {
-                throw new FailureException(new Failure(FailureCode.Refused, ExceptionText.Of(unknown)));
+                throw new FailureException(new Failure(FailureCode.Refused, ExceptionText.Of(exception)));
             }
 
             return 0;

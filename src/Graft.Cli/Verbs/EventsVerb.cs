@@ -3,24 +3,20 @@ using System.Text.Json;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft events</c>: streams leadership changes, membership changes and alarms.</summary>
+/// <summary><c>graft events</c>: streams leadership changes, membership changes and alerts.</summary>
 internal static class EventsVerb
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     internal static GraftVerb Build(VerbBuilder verbs) =>
         verbs.Calling(
-            new GraftVerb(
-                "events",
-                "Show elections, changes of members and alarms as they happen",
-                VerbGroup.Administration
-            )
+            new GraftVerb("events", "Stream elections, membership changes and alerts", VerbGroup.Administration)
             {
                 Examples = ["graft events", "graft events --json | jq .event"],
                 Remarks =
                 [
-                    "They come from the node of -c, and from another one if that ends. Ctrl+C ends",
-                    "the command, or --timeout if you add it.",
+                    "Events come from the node given by -c. If that node stops, the command switches",
+                    "to another node. The command runs until Ctrl+C, or until --timeout if specified.",
                 ],
             },
             async (run, connection, cancellation) =>
@@ -32,23 +28,23 @@ internal static class EventsVerb
                     try
                     {
                         using var http = new NodeHttp(run, nodes);
-                        using HttpResponseMessage answer = await http.SendAsync(
+                        using HttpResponseMessage response = await http.SendAsync(
                             HttpMethod.Get,
                             "api/v1/events",
                             null,
                             end.Token
                         );
-                        end.HasAnswer = true;
-                        await FollowAsync(run, await answer.Content.ReadAsStreamAsync(end.Token), end.Token);
-                        run.Inform($"{http.Node} has ended the stream; asking again");
+                        end.HasResponse = true;
+                        await FollowAsync(run, await response.Content.ReadAsStreamAsync(end.Token), end.Token);
+                        run.Inform($"{http.Node} closed the event stream; reconnecting");
                     }
-                    catch (Exception broken)
-                        when (broken is IOException or HttpRequestException && !Terminal.IsClosedOutput(broken))
+                    catch (Exception exception)
+                        when (exception is IOException or HttpRequestException && !Terminal.IsClosedOutput(exception))
                     {
-                        run.Inform("the connection broke off; asking again");
+                        run.Inform("connection lost; reconnecting");
                     }
-                    catch (Exception ended)
-                        when (ended
+                    catch (Exception exception)
+                        when (exception
                                 is OperationCanceledException
                                     or FailureException { Failure.Code: FailureCode.Interrupted }
                         )
@@ -62,16 +58,19 @@ internal static class EventsVerb
             }
         );
 
-    /// <summary>Formats an event as one line, or returns an empty string if it is of no interest to users.</summary>
+    /// <summary>
+    /// Formats an event as one line. Returns an empty string for events that users don't need to see.
+    /// </summary>
     internal static string Line(DateTimeOffset now, string name, JsonElement data)
     {
         string text = name switch
         {
-            "hello" => $"listening to {data.GetProperty("address").GetString()}",
+            "hello" => $"connected to {data.GetProperty("address").GetString()}",
             "raft" when data.GetProperty("leader").GetString() is { } leader =>
-                $"{leader} leads in term {data.GetProperty("term")}; members since index {data.GetProperty("members_index")}",
-            "raft" => $"nobody leads; term {data.GetProperty("term")}",
-            "alert" => $"ALARM {data.GetProperty("kind").GetString()}: {data.GetProperty("message").GetString()}",
+                $"{leader} leads in term {data.GetProperty("term")}; membership last changed at index "
+                    + $"{data.GetProperty("members_index")}",
+            "raft" => $"no leader in term {data.GetProperty("term")}",
+            "alert" => $"ALERT {data.GetProperty("kind").GetString()}: {data.GetProperty("message").GetString()}",
             "resync" => "events may have been missed",
             _ => "",
         };

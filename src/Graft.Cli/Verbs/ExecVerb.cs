@@ -14,7 +14,7 @@ internal static class ExecVerb
 
     private static readonly Option<string?> Data = new("--data")
     {
-        Description = "The data directory of this machine's node (default: the one below graft-data)",
+        Description = "Data directory of the local node (default: the node found under graft-data)",
         HelpName = "dir",
     };
 
@@ -27,17 +27,19 @@ internal static class ExecVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb(Name, "Run a command beside the program of graft run", VerbGroup.Membership)
+        var verb = new GraftVerb(Name, "Run a command against a database managed by graft run", VerbGroup.Membership)
         {
             Arguments = { Words },
             Options = { Data },
             Examples = ["graft exec -- python manage.py migrate", "graft exec -- sqlite3 db.sqlite3"],
             Remarks =
             [
-                "The command may write to the program's databases: its commits are replicated",
-                "too. Where the program doesn't run, graft exec does nothing, says so, and ends",
-                "with 0. So one crontab fits all machines.",
-                "The program's own user and root may type it. It runs as the program's user.",
+                "The command, such as a migration, can write to the application's databases, and",
+                "its commits are replicated. If the application is running on another machine,",
+                "graft exec prints a notice and exits with code 0 without running the command,",
+                "so you can use the same crontab on every machine.",
+                "Only the application's user and root can use graft exec. The command runs as",
+                "the application's user.",
             ],
         };
         return verbs.With(verb, RunAsync);
@@ -48,7 +50,10 @@ internal static class ExecVerb
         (string[] before, string[] command) = TrailingArguments.Split(run.Typed, Words);
         if (command.Length == 0 || before.Length > 0)
         {
-            throw Failure.Usage("exec needs the command behind --", "graft exec -- python manage.py migrate");
+            throw Failure.Usage(
+                "expected the command and all of its arguments after --",
+                "graft exec -- python manage.py migrate"
+            );
         }
 
         ExecReply reply = Execute(Find(run.Text(Data, SettingCatalog.Data)));
@@ -57,10 +62,10 @@ internal static class ExecVerb
             case ExecOutcome.Ended:
                 return reply.ExitCode;
             case ExecOutcome.Elsewhere:
-                run.Inform($"nothing was done: the program runs on {reply.Text}");
+                run.Inform($"command skipped: the application is running on {reply.Text}");
                 return 0;
             case ExecOutcome.NotStarted:
-                var failure = new Failure(FailureCode.Error, "the command didn't start") { Facts = [reply.Text] };
+                var failure = new Failure(FailureCode.Error, "the command failed to start") { Facts = [reply.Text] };
                 await (
                     run.IsJson
                         ? run.Terminal.Error.WriteAsync(FailureText.ForScripts(failure))
@@ -69,15 +74,13 @@ internal static class ExecVerb
                 return reply.ExitCode;
             default:
                 throw new FailureException(
-                    new Failure(FailureCode.Error, "the command didn't run to its end")
-                    {
-                        Facts = [reply.Text.TrimEnd('.')],
-                    }
+                    new Failure(FailureCode.Error, "the command did not complete") { Facts = [reply.Text.TrimEnd('.')] }
                 );
         }
     }
 
-    // Each application has one node, whose data is under the directory in which both were started.
+    // Finds the local node's data directory. Each application has one node per machine, and by default the node stores
+    // its data in graft-data under the application's working directory.
     private static string Find(string? data)
     {
         const string Folder = "graft-data";
@@ -86,25 +89,27 @@ internal static class ExecVerb
             : Directory.Exists(Folder) ? [.. Directory.EnumerateDirectories(Folder, "*", new EnumerationOptions())]
             : [];
         string[] found = [.. folders.Where(static each => File.Exists(ExecEndpoint.PathIn(each)))];
-        if (found is [var one])
+        if (found is [var only])
         {
-            return one;
+            return only;
         }
 
-        throw found.Length == 0 && Array.Find([.. folders, Folder], IsInaccessible) is { } closed
-            ? NotAllowed(closed)
+        throw found.Length == 0 && Array.Find([.. folders, Folder], IsInaccessible) is { } inaccessible
+            ? NotAllowed(inaccessible)
             : new FailureException(
                 new Failure(
                     FailureCode.Unreachable,
-                    found.Length > 1 ? $"{found.Length} nodes have their data here" : "no node of graft run was found"
+                    found.Length > 1
+                        ? $"found the data directories of {found.Length} nodes; choose one with --data"
+                        : "no node started by graft run was found"
                 )
                 {
                     Facts =
                     [
                         data is null
-                            ? $"looked below {Path.GetFullPath(Folder)}"
-                            : $"looked in {Path.GetFullPath(data)}",
-                        "--data names the directory that graft run has printed at its start",
+                            ? $"searched under {Path.GetFullPath(Folder)}"
+                            : $"searched in {Path.GetFullPath(data)}",
+                        "set --data to the directory that graft run printed at startup",
                     ],
                     Hints = [$"graft exec --data {(found.Length > 0 ? found[0] : "DIR")} -- COMMAND"],
                 }
@@ -112,19 +117,19 @@ internal static class ExecVerb
     }
 
     // The data directory's permissions exclude all other users.
-    private static FailureException NotAllowed(string home)
+    private static FailureException NotAllowed(string dataDirectory)
     {
-        string owner = Linux.FindOwner(home);
+        string owner = Linux.FindOwner(dataDirectory);
         return new FailureException(
             new Failure(
                 FailureCode.Auth,
-                $"only {owner}{(owner == "root" ? "" : " and root")} may run commands beside it"
+                $"permission denied: only {owner}{(owner == "root" ? "" : " and root")} can use graft exec on this node"
             )
             {
                 Facts =
                 [
-                    $"{Path.GetFullPath(home)} belongs to {owner}",
-                    $"type sudo -u {owner} in front of the same line",
+                    $"{Path.GetFullPath(dataDirectory)} is owned by {owner}",
+                    $"run the same command with sudo -u {owner}",
                 ],
             }
         );
@@ -142,32 +147,32 @@ internal static class ExecVerb
         }
     }
 
-    private static ExecReply Execute(string home)
+    private static ExecReply Execute(string dataDirectory)
     {
         try
         {
-            using var call = new ExecCall(ExecEndpoint.PathIn(home));
+            using var call = new ExecCall(ExecEndpoint.PathIn(dataDirectory));
             return call.Run();
         }
-        catch (SocketException refused) when (refused.SocketErrorCode == SocketError.AccessDenied)
+        catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AccessDenied)
         {
-            throw NotAllowed(home);
+            throw NotAllowed(dataDirectory);
         }
-        catch (SocketException refused)
+        catch (SocketException exception)
         {
             throw new FailureException(
-                new Failure(FailureCode.Unreachable, $"the node in {home} doesn't answer")
+                new Failure(FailureCode.Unreachable, $"can't connect to the node with data directory {dataDirectory}")
                 {
-                    Facts = [refused.Message.TrimEnd('.')],
+                    Facts = [exception.Message.TrimEnd('.')],
                 }
             );
         }
-        catch (IOException lost)
+        catch (IOException exception)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, "the command didn't run to its end")
+                new Failure(FailureCode.Error, "the command did not complete")
                 {
-                    Facts = [lost.Message.TrimEnd('.')],
+                    Facts = [exception.Message.TrimEnd('.')],
                 }
             );
         }

@@ -18,21 +18,21 @@ internal static class ForceRemove
     {
         var lost = new Argument<string[]>("lost")
         {
-            Description = "The ids of all members that are lost for good",
+            Description = "The IDs of all members that are permanently lost",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var data = new Option<string[]>("--data")
         {
-            Description = "Data directory of a stopped node that is left; may be repeated",
+            Description = "Data directory of a stopped surviving node; may be repeated",
             HelpName = "dir",
         };
         var loss = new Option<bool>("--accept-loss")
         {
-            Description = "Go on even if a node that is left has lost writes that it had confirmed",
+            Description = "Continue even if acknowledged writes are known to be missing from the chosen survivor",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
-        var verb = new GraftVerb("force-remove", "Recover from a lost majority, on stopped nodes")
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
+        var verb = new GraftVerb("force-remove", "Recover from quorum loss (run on stopped nodes)")
         {
             Arguments = { lost },
             Options = { data, loss, dryRun, yes },
@@ -43,11 +43,11 @@ internal static class ForceRemove
             ],
             Remarks =
             [
-                "Use this only if the disks of a majority are lost for good. Of the nodes whose",
-                "directories you name, the one with the most data becomes the only voter. The",
-                "others you name follow it. Delete the data of all other nodes, and let them join",
-                "again.",
-                "Step by step: graft help recovery.",
+                "Use this command only if a majority of the voters have permanently lost their",
+                "disks. Of the nodes that you specify with --data, the most up-to-date one",
+                "becomes the only voter, and the others follow that node. Delete the data of all",
+                "other nodes, and join them to the cluster again.",
+                "For step-by-step instructions, run graft help recovery.",
             ],
         };
         return verbs.With(verb, async (run, cancellation) =>
@@ -56,7 +56,7 @@ internal static class ForceRemove
             if (directories.Length == 0)
             {
                 throw Failure.Usage(
-                    "--data is needed: the data directory of a node that is left",
+                    "--data is required: specify the data directory of a surviving node",
                     "graft member force-remove --data DIR --dry-run"
                 );
             }
@@ -68,25 +68,26 @@ internal static class ForceRemove
             };
             Survivor[] survivors = Rank([.. directories.Select(Inspect)]);
             ThrowIfMajority(survivors);
-            ImmutableArray<NodeId> gone =
+            ImmutableArray<NodeId> lostIds =
             [
                 .. survivors[0]
                     .State.Membership.Members.ToArray()
                     .Select(static member => member.Id)
                     .Where(id => !Array.Exists(survivors, each => each.State.Node == id)),
             ];
-            string plan = Describe(survivors, gone);
+            string plan = Describe(survivors, lostIds);
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(
                     run.IsJson
-                        ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, survivors, gone))
-                        : $"{plan}nothing was changed; to do it:\n  {Command(run.Terminal.Name, gone, directories)}\n"
+                        ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, survivors, lostIds))
+                        : $"{plan}nothing was changed; to apply this plan, run:\n  "
+                            + $"{Command(run.Terminal.Name, lostIds, directories)}\n"
                 );
                 return 0;
             }
 
-            ThrowIfMismatch(run.Typed.GetValue(lost) ?? [], gone, directories);
+            ThrowIfMismatch(run.Typed.GetValue(lost) ?? [], lostIds, directories);
             await ConfirmAsync(run, plan, survivors[0].State.Cluster, run.Typed.GetValue(yes), cancellation);
             ImmutableArray<SurvivorState> recovered = CatchRefusal(() =>
                 ClusterRecovery.Recover(
@@ -102,8 +103,11 @@ internal static class ForceRemove
 
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? JsonText.OfKind("Recovered", json => WriteJson(json, survivors, gone))
-                    : $"recovered: {survivors[0].State.Node} is the only voter, and leads when it's started\nnext: start {survivors[0].Directory} as before{(survivors.Length > 1 ? ", then the others" : "")}\n      a lost node that comes back is refused: delete its data, and start it as a new node\n"
+                    ? JsonText.OfKind("Recovered", json => WriteJson(json, survivors, lostIds))
+                    : $"recovered: {survivors[0].State.Node} is the only voter, and will become the leader when "
+                        + $"started\nnext: start the node in {survivors[0].Directory} as "
+                        + $"before{(survivors.Length > 1 ? ", then the other survivors" : "")}\n      a lost node "
+                        + "that comes back will be rejected: delete its data, and start it as a new node\n"
             );
             return 0;
         });
@@ -113,17 +117,17 @@ internal static class ForceRemove
     {
         if (!Directory.Exists(Path.Join(directory, "log")))
         {
-            throw Failure.Usage($"'{directory}' is no node's data directory: there is no log in it");
+            throw Failure.Usage($"'{directory}' is not a node's data directory: no log was found");
         }
 
         return
             CatchRefusal(() => ClusterRecovery.Inspect(new FileDisk(directory))) is var states
             && states.FirstOrDefault(static state => state.Group == GraftNode.DefaultGroup) is { } state
             ? new Survivor(directory, state)
-            : throw new FailureException(new Failure(FailureCode.Refused, $"'{directory}' has no data of a cluster"));
+            : throw new FailureException(new Failure(FailureCode.Refused, $"'{directory}' contains no cluster data"));
     }
 
-    // Nodes that can't be recovered from rank last, however much data they have.
+    // Sorts the most up-to-date node first. Nodes that are unfit for recovery rank last, however much data they have.
     private static Survivor[] Rank(Survivor[] survivors) =>
         [
             .. survivors
@@ -139,12 +143,12 @@ internal static class ForceRemove
         if (voters >= members.Quorum.Incoming.Size)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, "these survivors are a majority, and need no recovery")
+                new Failure(FailureCode.Refused, "no recovery is needed: the surviving nodes form a quorum")
                 {
                     Facts =
                     [
-                        "start them: they elect a leader by themselves",
-                        "then take the lost ones out: graft member remove",
+                        "start the surviving nodes, and they will elect a leader",
+                        "then remove the lost nodes with graft member remove",
                     ],
                     Outcome = Outcome.NotApplied,
                 }
@@ -152,26 +156,27 @@ internal static class ForceRemove
         }
     }
 
-    private static void ThrowIfMismatch(string[] named, ImmutableArray<NodeId> gone, string[] directories)
+    private static void ThrowIfMismatch(string[] named, ImmutableArray<NodeId> lostIds, string[] directories)
     {
-        string[] missing = [.. gone.Select(static id => id.ToString()).Except(named, StringComparer.Ordinal)];
-        string[] unknown = [.. named.Except(gone.Select(static id => id.ToString()), StringComparer.Ordinal)];
+        string[] missing = [.. lostIds.Select(static id => id.ToString()).Except(named, StringComparer.Ordinal)];
+        string[] unknown = [.. named.Except(lostIds.Select(static id => id.ToString()), StringComparer.Ordinal)];
         if (missing.Length + unknown.Length > 0)
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, "the members that are named aren't those that would be lost")
+                new Failure(FailureCode.Refused, "the specified IDs don't match the lost members")
                 {
                     Facts =
                     [
                         .. missing.Select(static id =>
-                            $"{id} is a member, and neither named as lost nor given by --data"
+                            $"{id} is a member, but was neither listed as lost nor specified with --data"
                         ),
                         .. unknown.Select(static id =>
-                            $"{id} is {(id.StartsWith('n') ? "a survivor, or no member" : "no id; graft member force-remove --dry-run shows them")}"
+                            $"{id} is "
+                            + $"{(id.StartsWith('n') ? "either a survivor or not a member" : "not a node ID; use --dry-run to list the IDs")}"
                         ),
                     ],
                     Outcome = Outcome.NotApplied,
-                    Hints = [$"{Command("graft", gone, directories)} --dry-run"],
+                    Hints = [$"{Command("graft", lostIds, directories)} --dry-run"],
                 }
             );
         }
@@ -181,36 +186,37 @@ internal static class ForceRemove
         Invocation run,
         string plan,
         ClusterId cluster,
-        bool isGiven,
+        bool isConfirmed,
         CancellationToken cancellation
     )
     {
-        if (isGiven)
+        if (isConfirmed)
         {
             return;
         }
 
         await ConfirmationPrompt.ConfirmWithWordAsync(
             run,
-            $"{plan}Type the cluster's id to go on [{cluster}]",
+            $"{plan}Type the cluster ID to continue [{cluster}]",
             cluster.ToString(),
-            new Failure(FailureCode.Refused, "a recovery needs confirmation")
+            new Failure(FailureCode.Refused, "recovery requires confirmation")
             {
-                Facts = ["if a lost member still runs somewhere, there may be two clusters afterwards"],
+                Facts = ["if a lost member is still running, recovery can cause a split brain (two separate clusters)"],
                 Outcome = Outcome.NotApplied,
-                Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
+                Hints = ["add --dry-run to see the plan, or --yes to confirm"],
             },
             cancellation
         );
     }
 
-    private static string Command(string name, ImmutableArray<NodeId> gone, string[] directories) =>
-        $"{name} member force-remove {string.Join(' ', gone)}{string.Concat(directories.Select(static each => $" --data {each}"))}";
+    private static string Command(string name, ImmutableArray<NodeId> lostIds, string[] directories) =>
+        $"{name} member force-remove "
+        + $"{string.Join(' ', lostIds)}{string.Concat(directories.Select(static each => $" --data {each}"))}";
 
-    private static string Describe(Survivor[] survivors, ImmutableArray<NodeId> gone)
+    private static string Describe(Survivor[] survivors, ImmutableArray<NodeId> lostIds)
     {
         SurvivorState best = survivors[0].State;
-        var text = new StringBuilder($"plan: {best.Node} goes on as the only voter of cluster {best.Cluster}\n");
+        var text = new StringBuilder($"plan: make {best.Node} the only voter of cluster {best.Cluster}\n");
         text.Append(
             TextTable.Of(
                 ["  survivor", "directory", ">last entry", ">term", ">known committed"],
@@ -231,12 +237,12 @@ internal static class ForceRemove
             text.Append($"  note: {each.State.Node}: {each.State.WhyNot}\n");
         }
 
-        text.Append($"  lost: {(gone.IsEmpty ? "nobody" : string.Join(", ", gone))}\n");
-        text.Append("  writes that only those had are lost, if there are any\n");
+        text.Append($"  lost: {(lostIds.IsEmpty ? "none" : string.Join(", ", lostIds))}\n");
+        text.Append("  any writes that only the lost members had will be lost\n");
         return text.ToString();
     }
 
-    private static void WriteJson(Utf8JsonWriter json, Survivor[] survivors, ImmutableArray<NodeId> gone)
+    private static void WriteJson(Utf8JsonWriter json, Survivor[] survivors, ImmutableArray<NodeId> lostIds)
     {
         json.WriteString("cluster", survivors[0].State.Cluster.ToString());
         json.WriteString("voter", survivors[0].State.Node.ToString());
@@ -254,7 +260,7 @@ internal static class ForceRemove
 
         json.WriteEndArray();
         json.WriteStartArray("lost");
-        foreach (NodeId id in gone)
+        foreach (NodeId id in lostIds)
         {
             json.WriteStringValue(id.ToString());
         }
@@ -262,14 +268,14 @@ internal static class ForceRemove
         json.WriteEndArray();
     }
 
-    private static T CatchRefusal<T>(Func<T> ask)
+    private static T CatchRefusal<T>(Func<T> action)
     {
         try
         {
-            return ask();
+            return action();
         }
-        catch (Exception refused)
-            when (refused
+        catch (Exception exception)
+            when (exception
                     is RecoveryRefusedException
                         or StorageRefusedException
                         or StorageFailedException
@@ -278,9 +284,9 @@ internal static class ForceRemove
             )
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, "the recovery was refused")
+                new Failure(FailureCode.Refused, "recovery was refused")
                 {
-                    Facts = [refused.Message.TrimEnd('.')],
+                    Facts = [exception.Message.TrimEnd('.')],
                     Outcome = Outcome.NotApplied,
                 }
             );

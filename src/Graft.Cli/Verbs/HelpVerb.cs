@@ -21,10 +21,10 @@ internal static class HelpVerb
                     .Select(name => new CompletionItem(name)),
             ]
         );
-        var verb = new GraftVerb("help", "Help about any command", VerbGroup.Additional)
+        var verb = new GraftVerb("help", "Show help for a command or topic", VerbGroup.Additional)
         {
             Arguments = { words },
-            Examples = ["graft help query", "graft help exit-codes", "graft help takes a login"],
+            Examples = ["graft help query", "graft help exit-codes", "graft help authentication required"],
         };
         verb.SetAction(parsed => terminal.Out.Write(Find(root, parsed.GetValue(words) ?? [])));
         return verb;
@@ -56,10 +56,10 @@ internal static class HelpVerb
                     all,
                     command.Subcommands.Select(each => each.Name).Concat(HelpTopics.Names)
                 );
-                return near.Length == 0 && HelpTopics.Search(all) is { } places
-                    ? places
+                return near.Length == 0 && HelpTopics.Search(all) is { } matches
+                    ? matches
                     : throw new FailureException(
-                        new Failure(FailureCode.Usage, $"there is no help on '{all}'")
+                        new Failure(FailureCode.Usage, $"no help found for '{all}'")
                         {
                             Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [],
                             Hints = ["graft help"],

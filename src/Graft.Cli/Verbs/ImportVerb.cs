@@ -10,18 +10,18 @@ internal static class ImportVerb
 {
     private static readonly Argument<string> Path = new("file")
     {
-        Description = "A file with CSV, TSV, JSON lines or SQL; - for the standard input",
+        Description = "A CSV, TSV, JSON Lines or SQL file, or - for standard input",
     };
     private static readonly Argument<string?> Table = new("table")
     {
-        Description = "The table for the rows. If it doesn't exist, it's created (default: the file's name)",
+        Description = "The target table, which is created if necessary (default: the file name)",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     private static readonly Option<string?> Format = Globals.Choice(
         "--format",
         null,
-        "The file's format, if its name doesn't say it",
+        "The file format (default: detected from the file extension)",
         "csv",
         "tsv",
         "jsonl",
@@ -29,63 +29,63 @@ internal static class ImportVerb
     );
     private static readonly Option<string?> Encoding = new("--encoding")
     {
-        Description = "The file's encoding, if it isn't recognized: windows-1252",
+        Description = "The file encoding, such as windows-1252 (default: detected automatically)",
         HelpName = "name",
     };
     private static readonly Option<string?> Separator = new("--separator")
     {
-        Description = "The sign between two cells; tab for a tab",
-        HelpName = "sign",
+        Description = "The field separator: a single character, or the word tab",
+        HelpName = "char",
     };
     private static readonly Option<bool> Header = new("--header")
     {
-        Description = "The first line has the names of the columns; --no-header: the first line is a row",
+        Description = "Treat the first line as column names. Use --no-header to treat the line as data",
     };
     private static readonly Option<string?> Names = new("--names")
     {
-        Description = "Names for the columns, in the place of those in the file",
+        Description = "Column names to use instead of those in the file",
         HelpName = "name,...",
     };
     private static readonly Option<string[]> Types = new("--type")
     {
-        Description = "Type of a column, for a new table; may be repeated",
+        Description = "Set the type of a column in a new table; may be repeated",
         HelpName = "column=type",
     };
     private static readonly Option<bool> NoQuotes = new("--no-quotes")
     {
-        Description = "Treat quote marks as ordinary text",
+        Description = "Treat quotation marks as ordinary text",
     };
     private static readonly Option<string?> SkipLines = new("--skip-lines")
     {
-        Description = "Ignore this many lines at the top of the file, such as a title",
+        Description = "Skip this many lines at the top of the file, such as a title",
         HelpName = "count",
     };
     private static readonly Option<string?> Skip = new("--skip")
     {
-        Description = "Ignore this many rows, because an earlier import has added them",
+        Description = "Skip this many rows, to resume an earlier import",
         HelpName = "count",
     };
     private static readonly Option<bool> DryRun = new("--dry-run")
     {
-        Description = "Read the file, print what would be done, and change nothing",
+        Description = "Read the file and print the plan without making changes",
     };
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb("import", "Add rows from a file to a table", VerbGroup.Safety)
+        var verb = new GraftVerb("import", "Import rows from a file into a table", VerbGroup.Safety)
         {
             Arguments = { Path, Table },
             Options = { Format, Encoding, Separator, Header, Names, Types, NoQuotes, SkipLines, Skip, DryRun },
             Examples = ["graft import users.csv --dry-run", "graft import events.jsonl log", "graft import dump.sql"],
             Remarks =
             [
-                "The command recognizes the encoding, the separator, and the names and types of",
-                "columns, and prints them. A flag sets each of them. Prices (12, 99.90) become",
-                "numbers, also with a decimal comma in a file with semicolons. Codes (007) and",
-                "versions (1.9, 1.10) stay text.",
-                "A file that can't be stored as it's written is refused before anything is sent.",
-                "Parts of half a megabyte take effect one after the other. If the command stops,",
-                "it prints the command that continues there.",
+                "The command detects and prints the encoding, the separator, and the column names",
+                "and types. Use flags to override them. Prices (12, 99.90) are stored as numbers,",
+                "including those with a decimal comma in a semicolon-separated file. Codes (007)",
+                "and versions (1.9, 1.10) are stored as text.",
+                "A file that can't be stored as written is rejected before anything is sent.",
+                "Rows are committed in batches of half a megabyte. If the import stops early, it",
+                "prints a command that resumes the import.",
             ],
         };
         return verbs.Calling(verb, RunAsync);
@@ -95,27 +95,30 @@ internal static class ImportVerb
     {
         string path = run.Typed.GetValue(Path)!;
         string name = run.Typed.GetValue(Format)
-            ?? System.IO.Path.GetExtension(Unpacked(path)).TrimStart('.').ToLowerInvariant();
+            ?? System.IO.Path.GetExtension(WithoutGzipSuffix(path)).TrimStart('.').ToLowerInvariant();
         ImportFormat format = name switch
         {
             "csv" or "tsv" or "tab" => ImportFormat.Csv,
             "jsonl" or "ndjson" or "json" => ImportFormat.JsonLines,
             "sql" => ImportFormat.Sql,
-            _ when path != TextSource.Input && !File.Exists(path) => throw Failure.Usage($"there is no file '{path}'"),
+            _ when path != TextSource.Input && !File.Exists(path) => throw Failure.Usage(
+                $"file '{path}' does not exist"
+            ),
             "db" or "sqlite" or "sqlite3" => throw Failure.Usage(
-                $"'{path}' is a whole database, which takes the place of all data",
+                $"can't import the database file '{path}'; to replace all data with this file, use graft restore",
                 $"graft restore {ShellWord.Of(path)} --dry-run"
             ),
-            _ => throw Unclear(run, path),
+            _ => throw UnknownFormat(run, path),
         };
         if (format == ImportFormat.Sql && run.Terminal.Transaction is not null)
         {
             throw Failure.Usage(
-                "a transaction has begun, and a file with SQL may have its own: .read runs its statements in this one"
+                "can't import a SQL file inside a transaction, because the file may contain its own transactions; "
+                    + "use .read to run the file in the current transaction"
             );
         }
 
-        long skip = Count(run, Skip, "how many rows are in already");
+        long skip = Count(run, Skip, "the number of rows already imported");
         using TextSource source = TextSource.Open(
             path,
             run.Typed.GetValue(Encoding),
@@ -136,21 +139,21 @@ internal static class ImportVerb
     }
 
     // Strips the compression suffix: users.csv.gz becomes users.csv.
-    private static string Unpacked(string path) =>
+    private static string WithoutGzipSuffix(string path) =>
         path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase) ? path[..^3] : path;
 
-    // Report a non-text file as such, because no --format would help.
-    private static FailureException Unclear(Invocation run, string path)
+    // Opening the file first throws a more specific error if the file isn't text, in which case no --format would help.
+    private static FailureException UnknownFormat(Invocation run, string path)
     {
         if (path != TextSource.Input)
         {
             using TextSource source = TextSource.Open(path, run.Typed.GetValue(Encoding), takesEncoding: true);
         }
 
-        return Failure.Usage($"the format of '{path}' isn't clear: add --format csv, tsv, jsonl or sql");
+        return Failure.Usage($"can't detect the format of '{path}': specify --format csv, tsv, jsonl or sql");
     }
 
-    private static long Count(Invocation run, Option<string?> flag, string what) =>
+    private static long Count(Invocation run, Option<string?> flag, string expected) =>
         run.Typed.GetValue(flag) is not { } typed ? 0
         : long.TryParse(
             typed.Replace(",", "", StringComparison.Ordinal),
@@ -159,7 +162,7 @@ internal static class ImportVerb
             out long count
         )
             ? count
-        : throw Failure.Usage($"{flag.Name}: expected {what}, found '{typed}'");
+        : throw Failure.Usage($"{flag.Name}: expected {expected}, found '{typed}'");
 
     private static async Task<int> ImportSqlAsync(
         Invocation run,
@@ -175,9 +178,9 @@ internal static class ImportVerb
         {
             unit = SqlUnit.Find(source, out total);
         }
-        catch (Exception wrong) when (wrong is FormatException or IOException or DecoderFallbackException)
+        catch (Exception exception) when (exception is FormatException or IOException or DecoderFallbackException)
         {
-            throw source.Unreadable(wrong);
+            throw source.Unreadable(exception);
         }
 
         string readAs = source.EncodingName == TextEncoding.Utf8.Name ? "" : $"read as {source.EncodingName}\n";
@@ -214,13 +217,15 @@ internal static class ImportVerb
             null,
             import.Done,
             import,
-            $"ran {Words.Count(import.Done - skip, "statement")} of {source.Path} in {Words.Count(import.Requests, "request")}\n"
+            $"ran {Words.Count(import.Done - skip, "statement")} from {source.Path} in "
+                + $"{Words.Count(import.Requests, "request")}\n"
         );
         return 0;
     }
 
-    // A dump also disables foreign keys, but only creates tables and rows. If it can't be sent as one request, because
-    // it is too large or a member isn't upgraded yet, fall back to batches.
+    // Sends the whole file as one request. Returns false to fall back to batches if the request wasn't applied (the
+    // file is too large, or a member isn't upgraded yet) and the file removes no rows. That is the case for a dump,
+    // which disables foreign keys like a migration but only creates tables and rows.
     private static async Task<bool> TrySendAsync(
         Invocation run,
         Connection connection,
@@ -235,7 +240,7 @@ internal static class ImportVerb
         {
             index = await unit.SendAsync(run, connection, source, cancellation);
         }
-        catch (FailureException refused) when (!unit.RemovesRows && refused.Failure.Outcome == Outcome.NotApplied)
+        catch (FailureException exception) when (!unit.RemovesRows && exception.Failure.Outcome == Outcome.NotApplied)
         {
             return false;
         }
@@ -249,7 +254,7 @@ internal static class ImportVerb
                     json.WriteNumber("index", index);
                 })
             : run.IsQuiet ? ""
-            : $"ran {Words.Count(total, "statement")} of {source.Path} in 1 request\n"
+            : $"ran {Words.Count(total, "statement")} from {source.Path} in 1 request\n"
         );
         return true;
     }
@@ -268,15 +273,15 @@ internal static class ImportVerb
             ?? (
                 source.Path == TextSource.Input
                     ? throw Failure.Usage(
-                        "the input has no name: say which table its rows go into",
+                        "a table name is required when importing from standard input",
                         "graft import - TABLE --format csv"
                     )
-                    : System.IO.Path.GetFileNameWithoutExtension(Unpacked(source.Path))
+                    : System.IO.Path.GetFileNameWithoutExtension(WithoutGzipSuffix(source.Path))
             );
         Dictionary<string, string> types = ReadTypes(run);
-        IReadOnlyList<TableColumn> there = await ColumnsOfAsync(run, connection, table, cancellation);
-        var file = RowFile.Read(source, format, ReadOptions(run, usualSeparator, there));
-        var target = ImportTarget.Of(file, table, there, types);
+        IReadOnlyList<TableColumn> existingColumns = await ColumnsOfAsync(run, connection, table, cancellation);
+        var file = RowFile.Read(source, format, ReadOptions(run, usualSeparator, existingColumns));
+        var target = ImportTarget.Of(file, table, existingColumns, types);
         string plan = Describe(file, source.Path, target);
         if (run.Typed.GetValue(DryRun))
         {
@@ -312,17 +317,22 @@ internal static class ImportVerb
             table,
             import.Done,
             import,
-            $"{Words.Count(import.Done - skip, "row")} imported into {table} in {Words.Count(import.Requests, "request")}\n"
+            $"{Words.Count(import.Done - skip, "row")} imported into {table} in "
+                + $"{Words.Count(import.Requests, "request")}\n"
         );
         return 0;
     }
 
-    private static ImportOptions ReadOptions(Invocation run, char usualSeparator, IReadOnlyList<TableColumn> there)
+    private static ImportOptions ReadOptions(
+        Invocation run,
+        char usualSeparator,
+        IReadOnlyList<TableColumn> existingColumns
+    )
     {
         bool hasNames = run.Typed.GetValue(Header);
         if (hasNames && !run.HasHeader)
         {
-            throw Failure.Usage("--header and --no-header exclude each other");
+            throw Failure.Usage("--header and --no-header can't be used together");
         }
 
         return new ImportOptions
@@ -331,12 +341,14 @@ internal static class ImportVerb
             {
                 null => null,
                 "tab" or "\\t" or "\t" => '\t',
-                [var one] and not ("\"" or "\n" or "\r") => one,
-                var other => throw Failure.Usage($"--separator: expected one sign, or tab, found '{other}'"),
+                [var separator] and not ("\"" or "\n" or "\r") => separator,
+                var other => throw Failure.Usage(
+                    $"--separator: expected a single character or the word tab, found '{other}'"
+                ),
             },
             UsualSeparator = usualSeparator,
             HasQuotes = !run.Typed.GetValue(NoQuotes),
-            SkippedLines = Count(run, SkipLines, "how many lines stand above the table"),
+            SkippedLines = Count(run, SkipLines, "a number of lines"),
             HasNames =
                 hasNames ? true
                 : run.HasHeader ? null
@@ -345,7 +357,7 @@ internal static class ImportVerb
                 ',',
                 StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
             ),
-            ExistingColumns = there,
+            ExistingColumns = existingColumns,
         };
     }
 
@@ -356,7 +368,8 @@ internal static class ImportVerb
                 && typed[(equals + 1)..].ToUpperInvariant() is "TEXT" or "INTEGER" or "REAL" or "NUMERIC" or "BLOB"
                     ? (Column: typed[..equals], Type: typed[(equals + 1)..].ToUpperInvariant())
                     : throw Failure.Usage(
-                        $"--type: expected a column and TEXT, INTEGER, REAL, NUMERIC or BLOB, such as price=REAL, found '{typed}'"
+                        $"--type: expected COLUMN=TYPE, such as price=REAL, where TYPE is TEXT, INTEGER, REAL, "
+                            + $"NUMERIC or BLOB, found '{typed}'"
                     )
             )
             .ToDictionary(static each => each.Column, static each => each.Type, StringComparer.OrdinalIgnoreCase);
@@ -370,8 +383,8 @@ internal static class ImportVerb
                 .Concat(
                     new Option[] { Format, Encoding, Separator, Header, Names, Types, NoQuotes, SkipLines }.SelectMany(
                         option =>
-                            run.Typed.GetResult(option) is { Implicit: false } said
-                                ? said
+                            run.Typed.GetResult(option) is { Implicit: false } result
+                                ? result
                                     .Tokens.Select(static token => ShellWord.Of(token.Value))
                                     .SelectMany(value => new[] { option.Name, value })
                                     .DefaultIfEmpty(option.Name)
@@ -398,7 +411,7 @@ internal static class ImportVerb
         {
             TimeMax = run.Timeout,
         };
-        SqlAnswer answer = run.Terminal.Transaction is { } transaction
+        SqlAnswer response = run.Terminal.Transaction is { } transaction
             ? await transaction(query.Statements, cancellation)
             : await connection.CallAsync(
                 CallKind.Read,
@@ -408,9 +421,10 @@ internal static class ImportVerb
                     ),
                 cancellation
             );
-        return answer.FirstFailure is { } failure
+        return response.FirstFailure is { } failure
                 ? throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied))
-            : answer.Results is [SqlRows rows] ? [.. Enumerable.Range(0, rows.Count).Select(row => ColumnOf(rows[row]))]
+            : response.Results is [SqlRows rows]
+                ? [.. Enumerable.Range(0, rows.Count).Select(row => ColumnOf(rows[row]))]
             : [];
     }
 
@@ -420,10 +434,11 @@ internal static class ImportVerb
     private static string Describe(RowFile file, string path, ImportTarget target)
     {
         var text = new StringBuilder(
-            $"{path}: {Words.Count(file.Rows, "row")}, {Words.Count(file.Columns.Count, "column")}{(file.HasNames ? "" : " without names")}\n"
+            $"{path}: {Words.Count(file.Rows, "row")}, "
+                + $"{Words.Count(file.Columns.Count, "column")}{(file.HasNames ? "" : ", no header")}\n"
         );
         text.Append($"read as: {file.ReadAs}\n");
-        text.Append(target.IsNew ? $"new table {target.Table}:\n" : $"into {target.Table}, which is there:\n");
+        text.Append(target.IsNew ? $"new table {target.Table}:\n" : $"existing table {target.Table}:\n");
         text.Append(
             TextTable.Of(
                 ["  column", "values"],

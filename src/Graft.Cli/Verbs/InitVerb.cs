@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft init</c>: writes a node's configuration file and the files that it refers to.</summary>
+/// <summary><c>graft init</c>: writes a node's configuration file, and optionally a secret and certificates.</summary>
 internal static class InitVerb
 {
     private const string SecretName = "secret";
@@ -22,50 +22,53 @@ internal static class InitVerb
         };
         var secret = new Option<bool>("--secret")
         {
-            Description = "Make a secret for the cluster. With it, every client has to log in",
+            Description = "Generate a cluster secret, which turns on authentication for all clients",
         };
         var hosts = new Option<string[]>("--cert")
         {
-            Description = "Make a certificate for a node with this name or address; several with commas",
+            Description = "Generate a node certificate for these host names or addresses (comma-separated)",
             HelpName = "host",
             AllowMultipleArgumentsPerToken = false,
         };
         var force = new Option<bool>("--force") { Description = "Replace an existing graft.yml" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print the configuration file, and write nothing" };
-        var verb = new GraftVerb("init", "Write a configuration file with comments, and certificates", VerbGroup.Start)
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "Print the configuration file without writing any files",
+        };
+        var verb = new GraftVerb("init", "Generate a configuration file and certificates", VerbGroup.Start)
         {
             Arguments = { given },
             Options = { secret, hosts, force, dryRun },
             Examples = ["graft init", "graft init --secret --cert db1.example,10.0.0.1"],
             Remarks =
             [
-                "A node reads this file if you start it in the same directory. On the next",
-                $"machine, first copy {SecretName}, {AuthorityName} and {AuthorityKeyName} into the directory. The",
-                "command uses them, and makes only a new certificate for that machine's names.",
+                "A node started in this directory reads the generated graft.yml. To set up",
+                $"another machine, first copy {SecretName}, {AuthorityName} and {AuthorityKeyName} into its directory.",
+                "The command reuses those files, and generates only a new node certificate.",
             ],
         };
         return verbs.With(verb, async (run, _) =>
         {
-            string place = run.Typed.GetValue(given) ?? "";
-            string path = Path.Join(place, ConfigFiles.OfDirectory);
+            string targetDirectory = run.Typed.GetValue(given) ?? "";
+            string path = Path.Join(targetDirectory, ConfigFiles.WorkingDirectoryFile);
             string[] names =
             [
                 .. (run.Typed.GetValue(hosts) ?? []).SelectMany(static each =>
                     each.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                 ),
             ];
-            List<(string Name, string Text, bool IsSecret)> files = Others(
-                place,
+            List<(string Name, string Text, bool IsSecret)> files = GenerateSecurityFiles(
+                targetDirectory,
                 run.Typed.GetValue(secret),
                 names,
                 run.Terminal.Time,
                 out Dictionary<Setting, string> values
             );
-            if (place.Length > 0 || ConfigFiles.IsOfMachine(path))
+            if (targetDirectory.Length > 0 || ConfigFiles.IsOfMachine(path))
             {
                 // Write absolute paths. Relative ones are resolved against the working directory, which could be
                 // anywhere.
-                string directory = Path.GetFullPath(place.Length > 0 ? place : ".");
+                string directory = Path.GetFullPath(targetDirectory.Length > 0 ? targetDirectory : ".");
                 values = values.ToDictionary(
                     static each => each.Key,
                     each => ContextEditor.Quote(Path.Join(directory, each.Value))
@@ -77,7 +80,8 @@ internal static class InitVerb
             {
                 await run.Terminal.Out.WriteAsync(run.IsJson ? ToJson(path, files, isDryRun: true) : text);
                 run.Inform(
-                    $"nothing was written; this would be {path}{string.Concat(files.Select(static file => $", {file.Name}"))}"
+                    "nothing was written; would write "
+                        + $"{path}{string.Concat(files.Select(static file => $", {file.Name}"))}"
                 );
                 return 0;
             }
@@ -85,9 +89,9 @@ internal static class InitVerb
             if (File.Exists(path) && !run.Typed.GetValue(force))
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Refused, $"the file '{path}' exists already")
+                    new Failure(FailureCode.Refused, $"the file '{path}' already exists")
                     {
-                        Facts = ["--force replaces it"],
+                        Facts = ["use --force to overwrite the file"],
                         Outcome = Outcome.NotApplied,
                     }
                 );
@@ -95,31 +99,31 @@ internal static class InitVerb
 
             foreach (
                 string kept in ((string[])[SecretName, AuthorityKeyName])
-                    .Select(name => Path.Join(place, name))
+                    .Select(name => Path.Join(targetDirectory, name))
                     .Where(File.Exists)
             )
             {
                 if (NewFile.RestrictToOwner(kept))
                 {
-                    run.Inform($"others could read {kept}; now only you can");
+                    run.Inform($"{kept} was readable by other users; access is now restricted to the owner");
                 }
             }
 
             foreach ((string name, string content, bool isSecret) in files)
             {
-                await NewFile.ReplaceAsync(Path.Join(place, name), content, isSecret);
+                await NewFile.ReplaceAsync(Path.Join(targetDirectory, name), content, isSecret);
             }
 
             await NewFile.ReplaceAsync(path, text);
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? ToJson(path, files, isDryRun: false)
-                    : string.Concat(files.Select(file => $"wrote {Path.Join(place, file.Name)}\n"))
-                        + $"wrote {path}; a node that you start there reads it, and commands with --config\n"
+                    : string.Concat(files.Select(file => $"wrote {Path.Join(targetDirectory, file.Name)}\n"))
+                        + $"wrote {path}; used by nodes started in that directory, and by commands with --config\n"
             );
             run.Inform(
-                place.Length > 0
-                    ? $"next: cd {ShellWord.Of(place)} && {NameElsewhere(run.Terminal.Name)} start"
+                targetDirectory.Length > 0
+                    ? $"next: cd {ShellWord.Of(targetDirectory)} && {NameElsewhere(run.Terminal.Name)} start"
                     : $"next: {run.Terminal.Name} start"
             );
             return 0;
@@ -127,14 +131,15 @@ internal static class InitVerb
     }
 
     /// <summary>
-    /// Generates the file: every node setting with its description, commented out unless it has a value.
+    /// Generates the text of graft.yml: every node setting with a description. Settings without a value are commented
+    /// out.
     /// </summary>
     internal static string TextOf(IReadOnlyDictionary<Setting, string> values)
     {
         var text = new StringBuilder(
             """
-            # What a node goes by that is started in this directory. A flag counts before a
-            # variable, and that before this file: graft config explain --node
+            # Settings for a node started in this directory. Flags override environment
+            # variables, which override this file. See: graft config explain --node
 
             """
         );
@@ -160,9 +165,9 @@ internal static class InitVerb
     private static string NameElsewhere(string name) =>
         name.Contains('/', StringComparison.Ordinal) ? ShellWord.Of(Path.GetFullPath(name)) : name;
 
-    // Keeps an existing secret and CA, because they are shared with other machines.
-    private static List<(string, string, bool)> Others(
-        string place,
+    // Generates the secret and the certificates. Keeps an existing secret and CA, which are shared with other machines.
+    private static List<(string, string, bool)> GenerateSecurityFiles(
+        string directory,
         bool hasSecret,
         string[] hosts,
         TimeProvider time,
@@ -174,7 +179,7 @@ internal static class InitVerb
         if (hasSecret)
         {
             values[SettingCatalog.SecretFile] = SecretName;
-            if (!IsOurs(Path.Join(place, SecretName)))
+            if (!ExistsAsRegularFile(Path.Join(directory, SecretName)))
             {
                 files.Add((SecretName, Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32)) + "\n", true));
             }
@@ -182,19 +187,19 @@ internal static class InitVerb
 
         if (hosts.Length > 0)
         {
-            (string authority, string authorityKey) = AuthorityOf(place, files, time);
+            (string authority, string authorityKey) = AuthorityOf(directory, files, time);
             try
             {
                 (string certificate, string key) = CertificateAuthority.Sign(authority, authorityKey, hosts, time);
                 files.Add((CertificateName, certificate, false));
                 files.Add((KeyName, key, true));
             }
-            catch (Exception wrong) when (wrong is CryptographicException or ArgumentException)
+            catch (Exception exception) when (exception is CryptographicException or ArgumentException)
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Refused, $"no certificate can be made for {string.Join(", ", hosts)}")
+                    new Failure(FailureCode.Refused, $"can't create a certificate for {string.Join(", ", hosts)}")
                     {
-                        Facts = [ExceptionText.Of(wrong)],
+                        Facts = [ExceptionText.Of(exception)],
                         Outcome = Outcome.NotApplied,
                     }
                 );
@@ -208,35 +213,41 @@ internal static class InitVerb
         return files;
     }
 
-    // Rejects symbolic links, because another user who placed one could know its target's content.
-    private static bool IsOurs(string path) =>
+    // Returns whether the file exists. Rejects a symbolic link, because another user could have created the link and
+    // know the target's content.
+    private static bool ExistsAsRegularFile(string path) =>
         new FileInfo(path).LinkTarget is null
             ? File.Exists(path)
             : throw new FailureException(
-                new Failure(FailureCode.Refused, $"{path} is a link")
+                new Failure(FailureCode.Refused, $"{path} is a symbolic link")
                 {
                     Facts =
                     [
-                        "a secret and an authority are files of their own; copy what it leads to, if that is what you want, or take the link away",
+                        "the cluster secret and the CA files must be regular files; "
+                            + "remove the link, or replace it with a copy of the target if you trust that file",
                     ],
                     Outcome = Outcome.NotApplied,
                 }
             );
 
     private static (string Certificate, string Key) AuthorityOf(
-        string place,
+        string directory,
         List<(string, string, bool)> files,
         TimeProvider time
     )
     {
-        string path = Path.Join(place, AuthorityName);
-        string keyPath = Path.Join(place, AuthorityKeyName);
-        if (IsOurs(path) != IsOurs(keyPath))
+        string path = Path.Join(directory, AuthorityName);
+        string keyPath = Path.Join(directory, AuthorityKeyName);
+        if (ExistsAsRegularFile(path) != ExistsAsRegularFile(keyPath))
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"of {path} and {keyPath} only one is there")
+                new Failure(FailureCode.Refused, $"{path} and {keyPath} must both exist, but one is missing")
                 {
-                    Facts = ["an authority is both; copy the other one here, or take this one away"],
+                    Facts =
+                    [
+                        "copy the missing file here, or remove the remaining file to create a new "
+                            + "certificate authority",
+                    ],
                     Outcome = Outcome.NotApplied,
                 }
             );

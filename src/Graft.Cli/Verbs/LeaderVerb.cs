@@ -12,19 +12,22 @@ internal static class LeaderVerb
             verbs,
             new Argument<string?>("member")
             {
-                Description = "The new leader: its name, host:port or id. Without it, the command shows the leader",
+                Description = "Name, host:port or ID of the new leader. Omit to show the current leader",
                 Arity = ArgumentArity.ZeroOrOne,
             }
         );
-        var away = new Option<bool>("--step-down")
+        var stepDown = new Option<bool>("--step-down")
         {
-            Description = "Let the leader choose the next one, for example before you restart its machine",
+            Description = "Let the leader choose a successor, for example before you restart its machine",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print which node would lead, and change nothing" };
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "Print which node would become the leader, without making changes",
+        };
         var verb = new GraftVerb("leader", "Show or transfer cluster leadership", VerbGroup.Administration)
         {
             Arguments = { target },
-            Options = { away, dryRun },
+            Options = { stepDown, dryRun },
             Examples = ["graft leader", "graft leader 127.0.0.1:8082", "graft leader --step-down"],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -35,22 +38,22 @@ internal static class LeaderVerb
                 cancellation
             );
             string? name = run.Typed.GetValue(target);
-            bool isAnybody = run.Typed.GetValue(away);
-            if (name is not null && isAnybody)
+            bool isStepDown = run.Typed.GetValue(stepDown);
+            if (name is not null && isStepDown)
             {
                 throw Failure.Usage(
-                    "--step-down leaves the choice to the leader, and a member was named",
+                    "--step-down can't be used with a member argument, because the leader chooses its successor",
                     "graft help leader"
                 );
             }
 
-            if (name is not null || isAnybody)
+            if (name is not null || isStepDown)
             {
                 MemberView? member = name is null ? null : NodeNames.FindMember(view, name);
                 if (run.Typed.GetValue(dryRun))
                 {
                     MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation);
-                    return await PrintPlanAsync(run, view, member ?? Nearest(view, vitals), vitals);
+                    return await PrintPlanAsync(run, view, member ?? LikelySuccessor(view, vitals), vitals);
                 }
 
                 await connection.CallAsync(
@@ -76,13 +79,13 @@ internal static class LeaderVerb
                         json.WriteString("name", leader?.Name ?? "");
                         json.WriteString("address", leader?.Address ?? "");
                         json.WriteNumber("term", view.Term.Value);
-                    }) : $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  {leader?.Address}  term {view.Term.Value}\n");
+                    }) : $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  " + $"{leader?.Address}  term " + $"{view.Term.Value}\n");
             return 0;
         });
     }
 
-    // The leader's likely choice of successor, as far as the client can tell.
-    private static MemberView Nearest(MembersView view, MemberHealth vitals) =>
+    // Predicts the successor that the leader would choose: the healthy voter with the least replication lag.
+    private static MemberView LikelySuccessor(MembersView view, MemberHealth vitals) =>
         view.Members.Where(member =>
                 member.Node != view.Leader
                 && member.Member.IsVoter
@@ -91,7 +94,7 @@ internal static class LeaderVerb
             )
             .MinBy(static member => member.Lag)
         ?? throw new FailureException(
-            new Failure(FailureCode.Refused, "no other node can lead")
+            new Failure(FailureCode.Refused, "no other healthy voter is available to become the leader")
             {
                 Outcome = Outcome.NotApplied,
                 Hints = ["graft status"],
@@ -114,11 +117,12 @@ internal static class LeaderVerb
                     json.WriteString("to", member.Node.ToString());
                     json.WriteBoolean("refused", !canLead);
                 })
-            : member.Node == view.Leader ? $"{NodeNames.Name(member)} leads already\n"
-            : isHalted ? $"it would be refused: the state machine of {NodeNames.Name(member)} has halted\n"
+            : member.Node == view.Leader ? $"{NodeNames.Name(member)} is already the leader\n"
+            : isHalted ? $"the transfer would be rejected: the state machine of {NodeNames.Name(member)} has halted\n"
             : canLead
-                ? $"would hand leadership to {NodeNames.Name(member)}, {Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)} behind; writes wait meanwhile\nnothing was changed\n"
-            : $"it would be refused: {NodeNames.Name(member)} has no vote\n"
+                ? $"would transfer leadership to {NodeNames.Name(member)}, which is "
+                    + $"{Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)} behind; writes pause during the transfer\nnothing was changed\n"
+            : $"the transfer would be rejected: {NodeNames.Name(member)} is not a voter\n"
         );
         return canLead ? 0 : (int)FailureCode.Refused;
     }

@@ -12,84 +12,93 @@ internal static class LogSkip
     {
         var index = new Argument<string>("index")
         {
-            Description = "The entry at which all nodes have stopped; graft doctor says it",
+            Description = "Index of the entry at which the nodes have halted, as reported by graft doctor",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Show what would be lost, and change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
-        var verb = new GraftVerb("skip", "Leave out a write that stops every node")
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "Show the entry that would be lost, without making changes",
+        };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
+        var verb = new GraftVerb("skip", "Skip a write that crashes or halts every node")
         {
             Arguments = { index },
             Options = { dryRun, yes },
             Examples = ["graft log skip 4217 --dry-run", "graft log skip 4217"],
             Remarks =
             [
-                "This is only possible for the entry at which the leader has stopped, because it",
-                "crashes there again and again, or because the state machine throws. All nodes go",
-                "on without the write, and its sender is told that it had no effect.",
-                "Step by step: graft help crash-loop.",
+                "You can skip only the entry at which the leader has halted, either because the",
+                "entry repeatedly crashes the node or because the state machine throws. All nodes",
+                "continue without the write, and the client is notified that it was not applied.",
+                "For step-by-step instructions, run graft help crash-loop.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            LogIndex which = EntryNumber.Read(run.Typed.GetValue(index), "skip")!.Value;
-            LogRow? entry = await FindAsync(run, which, cancellation);
+            LogIndex entryIndex = EntryNumber.Read(run.Typed.GetValue(index), "skip")!.Value;
+            LogRow? entry = await FindAsync(run, entryIndex, cancellation);
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(entry?.Whole(run.IsJson) ?? Unseen(which));
-                run.Inform("this would be lost; nothing was changed");
+                await run.Terminal.Out.WriteAsync(entry?.Whole(run.IsJson) ?? DescribeUnavailable(entryIndex));
+                run.Inform("this entry would be lost; nothing was changed");
                 return 0;
             }
 
             await ConfirmAsync(
                 run,
-                entry?.Whole(isJson: false) ?? Unseen(which),
+                entry?.Whole(isJson: false) ?? DescribeUnavailable(entryIndex),
                 run.Typed.GetValue(yes),
                 cancellation
             );
             LogIndex at = await connection.CallAsync(
                 CallKind.Write,
-                (client, cancel) => client.SkipAsync(which, default, cancel),
+                (client, cancel) => client.SkipAsync(entryIndex, default, cancel),
                 cancellation
             );
             await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("EntrySkipped", json =>
                     {
-                        json.WriteNumber("entry", which.Value);
+                        json.WriteNumber("entry", entryIndex.Value);
                         json.WriteNumber("index", at.Value);
-                    }) : $"all nodes go on without entry {Words.Number(which.Value)}; committed at index {Words.Number(at.Value)}\n");
+                    }) : "all nodes will skip entry " + $"{Words.Number(entryIndex.Value)}; " + "committed at index " + $"{Words.Number(at.Value)}\n");
             return 0;
         });
     }
 
-    // Returns null for an embedded node, which has no HTTP API to serve its log.
-    private static async Task<LogRow?> FindAsync(Invocation run, LogIndex which, CancellationToken cancellation)
+    // Returns null if the log can't be fetched, for example from an embedded node, which has no HTTP API.
+    private static async Task<LogRow?> FindAsync(Invocation run, LogIndex entryIndex, CancellationToken cancellation)
     {
         try
         {
-            return await PeerLog.FindAsync(run, which, cancellation);
+            return await PeerLog.FindAsync(run, entryIndex, cancellation);
         }
-        catch (FailureException unseen) when (unseen.Failure.Code is FailureCode.Error or FailureCode.Unreachable)
+        catch (FailureException exception) when (exception.Failure.Code is FailureCode.Error or FailureCode.Unreachable)
         {
             return null;
         }
     }
 
-    private static string Unseen(LogIndex which) =>
-        $"entry {Words.Number(which.Value)}, which this node can't show; on its machine: graft log show DIRECTORY {which.Value}\n";
+    private static string DescribeUnavailable(LogIndex entryIndex) =>
+        $"entry {Words.Number(entryIndex.Value)} can't be fetched from this node; "
+        + $"to view the entry, run on the node's machine: graft log show DIRECTORY {entryIndex.Value}\n";
 
-    private static async Task ConfirmAsync(Invocation run, string entry, bool isGiven, CancellationToken cancellation)
+    private static async Task ConfirmAsync(
+        Invocation run,
+        string entry,
+        bool isConfirmed,
+        CancellationToken cancellation
+    )
     {
-        if (isGiven)
+        if (isConfirmed)
         {
             return;
         }
 
         await ConfirmationPrompt.ConfirmAsync(
             run,
-            $"{entry}Go on without it?",
-            new Failure(FailureCode.Refused, "losing a write needs confirmation")
+            $"{entry}Skip this entry?",
+            new Failure(FailureCode.Refused, "skipping an entry discards a write and requires confirmation")
             {
                 Outcome = Outcome.NotApplied,
-                Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
+                Hints = ["add --dry-run to see the plan, or --yes to confirm"],
             },
             cancellation
         );

@@ -13,14 +13,14 @@ internal static class LogVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb("log", "Look at a node's log", VerbGroup.Safety)
+        var verb = new GraftVerb("log", "Inspect a node's Raft log", VerbGroup.Safety)
         {
             Remarks =
             [
-                "Most of these commands read a node's data directory on this machine, and change",
-                "nothing. Stop the node first: while it writes, the end of its log may look",
-                "damaged. Without a directory they ask the node of -c, which has to run. verify",
-                "needs a directory.",
+                "Most of these commands read a local data directory and change nothing. Stop the",
+                "node first, because the end of the log can appear corrupt while the node is",
+                "writing. Without a directory, the commands query the running node given by -c.",
+                "verify requires a directory.",
             ],
         };
         verb.Subcommands.Add(Inspect(verbs));
@@ -37,7 +37,7 @@ internal static class LogVerb
     private static Argument<string?> OptionalDirectory() =>
         new("directory")
         {
-            Description = "The node's data directory. Without it, the command asks the node of -c",
+            Description = "The node's data directory. Omit to query the node given by -c",
             Arity = ArgumentArity.ZeroOrOne,
         };
 
@@ -49,7 +49,7 @@ internal static class LogVerb
             Description = $"The first entry to show (default: the last {ShownByDefault})",
             HelpName = "index",
         };
-        var to = new Option<string?>("--to") { Description = "The last entry", HelpName = "index" };
+        var to = new Option<string?>("--to") { Description = "The last entry to show", HelpName = "index" };
         var grep = new Option<string?>("--grep")
         {
             Description = "Show only entries whose SQL contains this text",
@@ -57,9 +57,9 @@ internal static class LogVerb
         };
         var summary = new Option<bool>("--summary")
         {
-            Description = "Show only whose log it is, and its first and last entry",
+            Description = "Show only which node the log belongs to, and the range of entries",
         };
-        var verb = new GraftVerb("inspect", "List entries of the log")
+        var verb = new GraftVerb("inspect", "List log entries")
         {
             Arguments = { directory },
             Options = { from, to, grep, summary },
@@ -126,14 +126,17 @@ internal static class LogVerb
             );
             shown.Append(
                 CultureInfo.InvariantCulture,
-                $"entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, the last of term {group.Last.Term.Value}; known to be committed: {Words.Number(group.HardState.Commit.Value)}\n"
+                $"entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, "
+                    + $"last entry in term {group.Last.Term.Value}; known committed up to "
+                    + $"{Words.Number(group.HardState.Commit.Value)}\n"
             );
             shown.Append(entries.Count == 0 ? "" : $"\n{LogRow.Table(run, entries)}");
             await run.Terminal.Data.WriteAsync(shown.ToString());
             if (entries.Count > 0)
             {
                 run.Inform(
-                    $"{Words.Count(entries.Count, "entry").Replace("entrys", "entries", StringComparison.Ordinal)}; graft log show {path} INDEX has all of one"
+                    $"{Words.Count(entries.Count, "entry").Replace("entrys", "entries", StringComparison.Ordinal)}; "
+                        + $"to see an entry in full, run: graft log show {path} INDEX"
                 );
             }
 
@@ -143,27 +146,28 @@ internal static class LogVerb
 
     private static GraftVerb Show(VerbBuilder verbs)
     {
-        var place = new Argument<string[]>("index")
+        var arguments = new Argument<string[]>("index")
         {
             Description =
-                "The entry's index. Before it you can name a node's data directory; without one, the command asks the node of -c",
+                "The entry's index, optionally preceded by a data directory. "
+                + "Without a directory, the command queries the node given by -c",
             Arity = new ArgumentArity(1, 2),
         };
         var verb = new GraftVerb("show", "Show one entry in full")
         {
-            Arguments = { place },
+            Arguments = { arguments },
             Examples = ["graft log show 4217", "graft log show graft-data/127.0.0.1-8080 4217"],
         };
         return verbs.With(verb, async (run, cancellation) =>
         {
-            string[] typed = run.Typed.GetValue(place)!;
-            LogIndex which = EntryNumber.Read(typed[^1], "show")!.Value;
+            string[] typed = run.Typed.GetValue(arguments)!;
+            LogIndex entryIndex = EntryNumber.Read(typed[^1], "show")!.Value;
             LogRow entry =
                 typed.Length == 1
-                    ? await PeerLog.FindAsync(run, which, cancellation)
+                    ? await PeerLog.FindAsync(run, entryIndex, cancellation)
                     : LogRow.Of(
                         DataDirectory.Read(typed[0], disk =>
-                            LogTools.Export(disk, GroupOf(LogTools.Verify(disk)).Id, which, which).Single()
+                            LogTools.Export(disk, GroupOf(LogTools.Verify(disk)).Id, entryIndex, entryIndex).Single()
                         )
                     );
             await run.Terminal.Data.WriteAsync(entry.Whole(run.IsJson));
@@ -174,14 +178,14 @@ internal static class LogVerb
     private static GraftVerb Tail(VerbBuilder verbs)
     {
         Argument<string?> directory = OptionalDirectory();
-        var verb = new GraftVerb("tail", "Show new entries as they come, until Ctrl+C")
+        var verb = new GraftVerb("tail", "Stream new entries until Ctrl+C")
         {
             Arguments = { directory },
             Examples = ["graft log tail", "graft log tail graft-data/127.0.0.1-8080"],
             Remarks =
             [
-                "From the node of -c you see confirmed entries. From a directory you see all",
-                "entries on that disk, confirmed or not; the node may run.",
+                "Without a directory, shows committed entries from the node given by -c. With a",
+                "directory, also shows uncommitted entries. The node may be running.",
             ],
         };
         return verbs.With(verb, async (run, interrupted) =>
@@ -192,13 +196,13 @@ internal static class LogVerb
                 return await PeerLog.TailAsync(run, end);
             }
 
-            end.HasAnswer = true;
+            end.HasResponse = true;
             RecoveredGroup group = DataDirectory.Read(path, static disk => GroupOf(LogTools.Verify(disk)));
             ulong next =
                 Math.Max(group.Start.At.Index.Value, group.Last.Index.Value - Math.Min(group.Last.Index.Value, 10)) + 1;
             while (!end.Token.IsCancellationRequested)
             {
-                // A record that is still being written is incomplete. The next poll picks it up.
+                // Skip a record that is still being written. The next poll reads the complete record.
                 foreach (
                     LogRecord record in DataDirectory.Read(path, disk =>
                         LogTools
@@ -232,11 +236,11 @@ internal static class LogVerb
     private static GraftVerb Verify(VerbBuilder verbs)
     {
         Argument<string> directory = DirectoryArgument();
-        var verb = new GraftVerb("verify", "Check a node's whole log for damage")
+        var verb = new GraftVerb("verify", "Check a node's entire log for corruption")
         {
             Arguments = { directory },
             Examples = ["graft log verify graft-data/127.0.0.1-8080"],
-            Remarks = ["The exit code is 8 if something is incomplete or damaged."],
+            Remarks = ["The exit code is 8 if any data is incomplete or corrupt."],
         };
         return verbs.With(verb, async (run, cancellation) =>
         {
@@ -271,14 +275,17 @@ internal static class LogVerb
                 LogState.Torn => CheckLevel.Warn,
                 _ => CheckLevel.Fail,
             },
-            $"{Words.Count(verdict.Records, "record")} in {Words.Count(verdict.Segments, "segment")}, {Words.Bytes(verdict.Bytes)}: {verdict.State.ToString().ToLowerInvariant()}",
+            $"{Words.Count(verdict.Records, "record")} in {Words.Count(verdict.Segments, "segment")}, "
+                + $"{Words.Bytes(verdict.Bytes)}: {verdict.State.ToString().ToLowerInvariant()}",
             verdict.Explanation
         );
         foreach (RecoveredGroup group in verdict.Groups)
         {
             checks.Add(
                 group.Lost is null ? CheckLevel.Ok : CheckLevel.Fail,
-                $"{group.Id}: entries {Words.Number(group.Start.At.Index.Value + 1)} - {Words.Number(group.Last.Index.Value)}, term {group.HardState.Term.Value}{(group.Lost is null ? "" : ", and it lost some")}"
+                $"{group.Id}: entries {Words.Number(group.Start.At.Index.Value + 1)} - "
+                    + $"{Words.Number(group.Last.Index.Value)}, term "
+                    + $"{group.HardState.Term.Value}{(group.Lost is null ? "" : "; some entries were lost")}"
             );
         }
 
@@ -289,6 +296,6 @@ internal static class LogVerb
         verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup)
         ?? verdict.Groups.FirstOrDefault()
         ?? throw new FailureException(
-            new Failure(FailureCode.Refused, "there is nothing in the log yet: the node belongs to no cluster")
+            new Failure(FailureCode.Refused, "the log is empty: the node has not joined a cluster yet")
         );
 }

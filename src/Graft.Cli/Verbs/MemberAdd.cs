@@ -6,8 +6,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// <c>graft member add</c>: re-adds a running node that was removed from the cluster. A new node adds itself when it
-/// starts.
+/// <c>graft member add</c>: re-adds a running node that was removed from the cluster. New nodes join automatically at
+/// startup.
 /// </summary>
 internal static class MemberAdd
 {
@@ -15,20 +15,20 @@ internal static class MemberAdd
     {
         var target = new Argument<string>("node")
         {
-            Description = "Where the node runs: host:port, or name@host:port to check its name",
+            Description = "The node's address: host:port, or name@host:port to also verify the name",
         };
-        var learner = new Option<bool>("--learner") { Description = "Add it without a vote" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
-        var verb = new GraftVerb("add", "Add a node again that was removed and still runs")
+        var learner = new Option<bool>("--learner") { Description = "Add the node as a learner (non-voter)" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
+        var verb = new GraftVerb("add", "Re-add a removed node that is still running")
         {
             Arguments = { target },
             Options = { learner, dryRun, yes },
             Examples = ["graft member add n3@127.0.0.1:8082 --dry-run"],
             Remarks =
             [
-                "The node first gets the data, and then votes. To add a new node, start it: graft",
-                "start ADDRESS -c PEER --name NAME.",
+                "The node catches up before becoming a voter. To add a new node instead, run",
+                "graft start ADDRESS -c PEER --name NAME.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -44,7 +44,7 @@ internal static class MemberAdd
             if (view.Find(node) is { } member)
             {
                 throw Refused(
-                    $"{NodeNames.Name(member)} is a member already",
+                    $"{NodeNames.Name(member)} is already a member",
                     $"graft member {(member.Member.IsVoter ? "list" : $"promote {NodeNames.Name(member)}")}"
                 );
             }
@@ -56,12 +56,12 @@ internal static class MemberAdd
             {
                 Addresses = [(node, address)],
             };
-            string what =
+            string description =
                 $"add {(name.Length > 0 ? $"{name} ({address})" : address)}{(isLearner ? " as learner" : "")}";
             return await MemberChange.RunAsync(
                 run,
                 connection,
-                what,
+                description,
                 request,
                 run.Typed.GetValue(dryRun),
                 run.Typed.GetValue(yes),
@@ -84,16 +84,16 @@ internal static class MemberAdd
         try
         {
             using var http = new NodeHttp(run, [address]);
-            using HttpResponseMessage answer = await http.SendAsync(HttpMethod.Get, "status", null, cancellation);
-            status = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancellation));
+            using HttpResponseMessage response = await http.SendAsync(HttpMethod.Get, "status", null, cancellation);
+            status = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
         }
-        catch (FailureException nobody) when (nobody.Failure.Code == FailureCode.Unreachable)
+        catch (FailureException exception) when (exception.Failure.Code == FailureCode.Unreachable)
         {
             throw new FailureException(
-                nobody.Failure with
+                exception.Failure with
                 {
-                    Message = $"no node answers at {address}",
-                    Facts = ["a new one adds itself when it's started there"],
+                    Message = $"no node is responding at {address}",
+                    Facts = ["to add a new node, start it at that address; new nodes join automatically"],
                     Hints = [start],
                     Outcome = Outcome.NotApplied,
                 }
@@ -104,12 +104,12 @@ internal static class MemberAdd
         {
             JsonElement store = status.RootElement.GetProperty("store");
             string cluster = store.GetProperty("cluster_id").GetString()!;
-            string called = status.RootElement.GetProperty("node").GetProperty("name").GetString() ?? "";
+            string actualName = status.RootElement.GetProperty("node").GetProperty("name").GetString() ?? "";
             return cluster != connection.Client.Cluster.ToString()
                     ? throw Refused($"the node at {address} belongs to another cluster, {cluster}", "graft config path")
-                : name.Length > 0 && called != name
+                : name.Length > 0 && actualName != name
                     ? throw Refused(
-                        $"the node at {address} is called '{called}', not '{name}'",
+                        $"the node at {address} is named '{actualName}', not '{name}'",
                         $"graft member add {address}"
                     )
                 : new NodeId(

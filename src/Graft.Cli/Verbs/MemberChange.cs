@@ -4,7 +4,7 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Shared logic for promote, demote, remove and move: plans the change, asks for confirmation if it is risky, and
+/// Shared logic for promote, demote, remove and move: plans the change, asks for confirmation of a risky change, and
 /// applies exactly that plan.
 /// </summary>
 internal static class MemberChange
@@ -25,17 +25,19 @@ internal static class MemberChange
     {
         Argument<string> target = MemberArgument.Of(
             verbs,
-            new Argument<string>("member") { Description = "The member: its name, host:port or id" }
+            new Argument<string>("member") { Description = "Name, host:port or ID of the member" }
         );
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the change" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
         var verb = new GraftVerb(name, description)
         {
             Arguments = { target },
             Options = { dryRun, yes },
             Examples =
             [
-                $"graft member {name} 127.0.0.1:8082{string.Concat(extra.OfType<Argument>().Select(_ => " 127.0.0.1:9082"))} --dry-run",
+                $"graft member {name} "
+                    + $"127.0.0.1:8082{string.Concat(extra.OfType<Argument>().Select(_ => " 127.0.0.1:9082"))} "
+                    + "--dry-run",
             ],
         };
         foreach (Symbol each in extra)
@@ -58,11 +60,11 @@ internal static class MemberChange
                 cancellation
             );
             MemberView member = NodeNames.FindMember(view, run.Typed.GetValue(target)!);
-            (string what, MembersRequest request) = change(NodeNames.Distinct(view, member), run.Typed);
+            (string summary, MembersRequest request) = change(NodeNames.Distinct(view, member), run.Typed);
             return await RunAsync(
                 run,
                 connection,
-                what,
+                summary,
                 request,
                 run.Typed.GetValue(dryRun),
                 run.Typed.GetValue(yes),
@@ -71,11 +73,11 @@ internal static class MemberChange
         });
     }
 
-    /// <summary>Plans a change, asks for confirmation if it is risky, and applies it.</summary>
+    /// <summary>Plans and applies a change. Asks for confirmation first if the change is risky.</summary>
     internal static async Task<int> RunAsync(
         Invocation run,
         Connection connection,
-        string what,
+        string summary,
         MembersRequest request,
         bool isDryRun,
         bool isYes,
@@ -99,9 +101,9 @@ internal static class MemberChange
         {
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, what, plan))
-                    : PlanText.ForPeople(what, plan)
-                        + (plan.IsRefused ? $"it would be refused: {plan.Why}\n" : "nothing was changed\n")
+                    ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, summary, plan))
+                    : PlanText.ForPeople(summary, plan)
+                        + (plan.IsRefused ? $"the change would be rejected: {plan.Why}\n" : "nothing was changed\n")
             );
             return plan.IsRefused ? (int)FailureCode.Refused : 0;
         }
@@ -113,7 +115,7 @@ internal static class MemberChange
             );
         }
 
-        await ConfirmAsync(run, what, plan, isYes, cancellation);
+        await ConfirmAsync(run, summary, plan, isYes, cancellation);
         MembersChanged changed = await connection.CallAsync(
             CallKind.Members,
             (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel),
@@ -121,33 +123,34 @@ internal static class MemberChange
         );
         await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("MembersChanged", json =>
                 {
-                    json.WriteString("change", what);
+                    json.WriteString("change", summary);
                     json.WriteNumber("index", changed.Index.Value);
-                }) : $"done: {what}; configuration committed at index {Words.Number(changed.Index.Value)}\n");
+                }) : $"done: {summary}; configuration committed at index {Words.Number(changed.Index.Value)}\n");
         return 0;
     }
 
     private static async Task ConfirmAsync(
         Invocation run,
-        string what,
+        string summary,
         MembersPlan plan,
-        bool isGiven,
+        bool isConfirmed,
         CancellationToken cancellation
     )
     {
-        if (isGiven || !PlanText.NeedsConfirmation(plan))
+        if (isConfirmed || !PlanText.NeedsConfirmation(plan))
         {
             return;
         }
 
         await ConfirmationPrompt.ConfirmAsync(
             run,
-            $"{PlanText.ForPeople(what, plan)}Make this change?",
-            new Failure(FailureCode.Refused, "this change needs confirmation")
+            $"{PlanText.ForPeople(summary, plan)}Make this change?",
+            new Failure(FailureCode.Refused, "this change requires confirmation")
             {
                 Facts =
                 [
-                    $"the cluster can lose {plan.QuorumNow.Tolerance} now, and {plan.QuorumAfter.Tolerance} afterwards",
+                    $"number of voter failures tolerated: {plan.QuorumNow.Tolerance} now, "
+                        + $"{plan.QuorumAfter.Tolerance} after the change",
                     .. plan.Warnings.Select(warning => warning.Text.TrimEnd('.')),
                 ],
                 Outcome = Outcome.NotApplied,

@@ -9,20 +9,16 @@ internal static class MemberVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var keepRunning = new Option<bool>("--keep-running") { Description = "Don't shut the removed node down" };
+        var keepRunning = new Option<bool>("--keep-running") { Description = "Don't shut down the removed node" };
         var address = new Argument<string>("address") { Description = "The new address: host:port" };
         var verb = new GraftVerb("member", "List, add, promote, demote, remove and move members", VerbGroup.Membership)
         {
-            Remarks =
-            [
-                "To add a new node, start it: graft start ADDRESS -c PEER, with --learner if it",
-                "shouldn't vote.",
-            ],
+            Remarks = ["To add a new node, run graft start ADDRESS -c PEER. Add --learner for a", "non-voting node."],
         };
         verb.Subcommands.Add(List(verbs));
         verb.Subcommands.Add(MemberAdd.Build(verbs));
         verb.Subcommands.Add(
-            MemberChange.Build(verbs, "promote", "Give a learner a vote, when it has all data", (member, _) =>
+            MemberChange.Build(verbs, "promote", "Promote a learner to voter once it has caught up", (member, _) =>
                 (
                     $"promote {NodeNames.Name(member)} to voter",
                     new MembersRequest(MembershipChange.None.Promote(member.Node))
@@ -30,7 +26,7 @@ internal static class MemberVerb
             )
         );
         verb.Subcommands.Add(
-            MemberChange.Build(verbs, "demote", "Take the vote from a member; it keeps the data", (member, _) =>
+            MemberChange.Build(verbs, "demote", "Demote a voter to learner, keeping its data", (member, _) =>
                 (
                     $"demote {NodeNames.Name(member)} to learner",
                     new MembersRequest(MembershipChange.None.Demote(member.Node))
@@ -41,7 +37,7 @@ internal static class MemberVerb
             MemberChange.Build(
                 verbs,
                 "remove",
-                "Remove a member from the cluster, and shut it down",
+                "Remove a member from the cluster and shut it down",
                 (member, typed) =>
                     (
                         $"remove {NodeNames.Name(member)}",
@@ -60,10 +56,10 @@ internal static class MemberVerb
                 "Change the address of a member",
                 (member, typed) =>
                 {
-                    NodeAddress there = SeedList.ReadOne(typed.GetValue(address)!, "move");
+                    NodeAddress newAddress = SeedList.ReadOne(typed.GetValue(address)!, "move");
                     return (
-                        $"move {NodeNames.Name(member)} to {there}",
-                        new MembersRequest(MembershipChange.None) { Addresses = [(member.Node, there)] }
+                        $"move {NodeNames.Name(member)} to {newAddress}",
+                        new MembersRequest(MembershipChange.None) { Addresses = [(member.Node, newAddress)] }
                     );
                 },
                 address
@@ -75,7 +71,7 @@ internal static class MemberVerb
 
     private static GraftVerb List(VerbBuilder verbs) =>
         verbs.Calling(
-            new GraftVerb("list", "List the members, with their roles and how far they are behind")
+            new GraftVerb("list", "List members with their roles and replication lag")
             {
                 Examples = ["graft member list"],
             },

@@ -7,7 +7,7 @@ namespace Graft.Cli;
 /// <summary><c>graft log</c> without a directory: fetches committed entries from a running node.</summary>
 internal static class PeerLog
 {
-    // The most entries that a node returns per request.
+    // The maximum number of entries that a node returns per request.
     private const int EntriesMax = 1000;
     private const int EntriesByDefault = 20;
     private const int EntriesBefore = 10;
@@ -26,7 +26,7 @@ internal static class PeerLog
         ulong count = (from, to) switch
         {
             ({ } first, { } last) when first > last => throw Failure.Usage(
-                $"--from {first.Value} lies behind --to {last.Value}"
+                $"--from {first.Value} must not be greater than --to {last.Value}"
             ),
             ({ } first, { } last) => Math.Min(EntriesMax, last.Value - first.Value + 1),
             (null, { } last) => Math.Min(EntriesByDefault, last.Value),
@@ -47,12 +47,14 @@ internal static class PeerLog
                     json.WriteStartArray("entries");
                     Array.ForEach(entries, entry => entry.WriteJson(json));
                     json.WriteEndArray();
-                }) : $"{http.Node}, committed up to {Words.Number(commit)}\n{(entries.Length == 0 ? "" : $"\n{LogRow.Table(run, entries)}")}");
+                }) : $"{http.Node}, " + "committed up to " + $"{Words.Number(commit)}\n" + $"{(entries.Length == 0 ? "" : $"\n{LogRow.Table(run, entries)}")}");
         return 0;
     }
 
     /// <summary>Fetches one entry.</summary>
-    /// <exception cref="FailureException">The node doesn't have the entry, or doesn't have it yet.</exception>
+    /// <exception cref="FailureException">
+    /// The entry is no longer in the node's log, or is not committed yet.
+    /// </exception>
     internal static async Task<LogRow> FindAsync(Invocation run, LogIndex index, CancellationToken cancellation)
     {
         using var http = new NodeHttp(run, run.Seeds.Addresses);
@@ -60,9 +62,9 @@ internal static class PeerLog
         return found is [var entry, ..]
             ? entry
             : throw new FailureException(
-                new Failure(FailureCode.Refused, $"there is no entry {index.Value} yet, as far as {http.Node} knows")
+                new Failure(FailureCode.Refused, $"entry {index.Value} is not yet committed on {http.Node}")
                 {
-                    Facts = [$"committed up to {Words.Number(commit)}; later entries may still be replaced"],
+                    Facts = [$"the log is committed up to {Words.Number(commit)}; later entries may still be replaced"],
                 }
             );
     }
@@ -83,7 +85,7 @@ internal static class PeerLog
                     next,
                     cancellation
                 );
-                end.HasAnswer = true;
+                end.HasResponse = true;
                 foreach (LogRow entry in entries)
                 {
                     await run.Terminal.Out.WriteAsync(entry.Line(run.IsJson));
@@ -97,8 +99,8 @@ internal static class PeerLog
                 }
             }
         }
-        catch (Exception ended)
-            when (ended is OperationCanceledException or FailureException { Failure.Code: FailureCode.Interrupted })
+        catch (Exception exception)
+            when (exception is OperationCanceledException or FailureException { Failure.Code: FailureCode.Interrupted })
         {
             // Cancellation is the normal way to stop.
         }
@@ -117,13 +119,13 @@ internal static class PeerLog
             CultureInfo.InvariantCulture,
             $"api/v1/log?count={count}{(from is { } at ? $"&from={at}" : "")}"
         );
-        using HttpResponseMessage answer = await http.SendAsync(HttpMethod.Get, path, null, cancellation);
-        using JsonDocument said = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancellation));
-        return said.RootElement.TryGetProperty("message", out JsonElement missing)
+        using HttpResponseMessage response = await http.SendAsync(HttpMethod.Get, path, null, cancellation);
+        using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
+        return document.RootElement.TryGetProperty("message", out JsonElement missing)
             ? throw new FailureException(new Failure(FailureCode.Refused, missing.GetString()!))
             : (
-                said.RootElement.GetProperty("commit").GetUInt64(),
-                [.. said.RootElement.GetProperty("entries").EnumerateArray().Select(LogRow.Of)]
+                document.RootElement.GetProperty("commit").GetUInt64(),
+                [.. document.RootElement.GetProperty("entries").EnumerateArray().Select(LogRow.Of)]
             );
     }
 }

@@ -8,10 +8,10 @@ internal static class PingVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs) =>
         verbs.Calling(
-            new GraftVerb("ping", "Measure the round trip to every member, and compare clocks", VerbGroup.Safety)
+            new GraftVerb("ping", "Measure round-trip time and clock offset for every member", VerbGroup.Safety)
             {
                 Examples = ["graft ping", "graft ping --json"],
-                Remarks = ["The exit code is 3 if a member doesn't answer."],
+                Remarks = ["The exit code is 3 if a member does not respond."],
             },
             async (run, connection, cancellation) =>
             {
@@ -28,7 +28,7 @@ internal static class PingVerb
                         .OrderBy(static member => member.Item2)
                         .Select(static member => (member.Item1, member.Item2.Address)),
                 ];
-                (NodeReport? Report, string Error)[] answers = await Task.WhenAll(
+                (NodeReport? Report, string Error)[] results = await Task.WhenAll(
                     members.Select(member => PingAsync(run, member.Address, cancellation))
                 );
                 await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Ping", json =>
@@ -39,7 +39,7 @@ internal static class PingVerb
                                 json.WriteStartObject();
                                 json.WriteString("id", members[i].Node);
                                 json.WriteString("address", members[i].Address);
-                                if (answers[i].Report is { } report)
+                                if (results[i].Report is { } report)
                                 {
                                     json.WriteString("name", report.Vitals.Name);
                                     json.WriteNumber("roundTripMs", Math.Round(report.RoundTrip.TotalMilliseconds, 2));
@@ -50,15 +50,15 @@ internal static class PingVerb
                                 }
                                 else
                                 {
-                                    json.WriteString("error", answers[i].Error);
+                                    json.WriteString("error", results[i].Error);
                                 }
 
                                 json.WriteEndObject();
                             }
 
                             json.WriteEndArray();
-                        }) : run.Shape.Of(["name", "address", ">round trip", ">clock", "error"], members.Zip(answers, static (member, answer) => (IReadOnlyList<string>)[answer.Report?.Vitals.Name ?? member.Node, member.Address.Length > 0 ? member.Address : "-", answer.Report is { } report ? string.Create(CultureInfo.InvariantCulture, $"{report.RoundTrip.TotalMilliseconds:0.0} ms") : "-", answer.Report is { } clock ? string.Create(CultureInfo.InvariantCulture, $"{clock.ClockOffset.TotalMilliseconds:+0;-0;0} ms") : "-", answer.Error])));
-                return answers.All(static answer => answer.Report is not null) ? 0 : (int)FailureCode.Unreachable;
+                        }) : run.Shape.Of(["name", "address", ">round trip", ">clock", "error"], members.Zip(results, static (member, result) => (IReadOnlyList<string>)[result.Report?.Vitals.Name ?? member.Node, member.Address.Length > 0 ? member.Address : "-", result.Report is { } report ? string.Create(CultureInfo.InvariantCulture, $"{report.RoundTrip.TotalMilliseconds:0.0} ms") : "-", result.Report is { } clock ? string.Create(CultureInfo.InvariantCulture, $"{clock.ClockOffset.TotalMilliseconds:+0;-0;0} " + $"ms") : "-", result.Error])));
+                return results.All(static result => result.Report is not null) ? 0 : (int)FailureCode.Unreachable;
             }
         );
 
@@ -70,7 +70,7 @@ internal static class PingVerb
     {
         if (!NodeAddress.TryParse(address, out NodeAddress node, out _))
         {
-            return (null, "its address isn't known");
+            return (null, "address unknown");
         }
 
         try
@@ -79,7 +79,7 @@ internal static class PingVerb
         }
         catch (FailureException failed) when (failed.Failure.Code is FailureCode.Unreachable or FailureCode.Error)
         {
-            return (null, failed.Failure.Facts is [var why, ..] ? why : failed.Failure.Message);
+            return (null, failed.Failure.Facts is [var reason, ..] ? reason : failed.Failure.Message);
         }
     }
 }

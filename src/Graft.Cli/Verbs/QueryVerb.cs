@@ -13,31 +13,31 @@ internal static class QueryVerb
         Option<string?> consistency = Globals.Choice(
             "--consistency",
             null,
-            "How fresh the data has to be: graft help reads explains it (default linearizable)",
+            "Read consistency level; see graft help reads (default linearizable)",
             "linearizable",
             "lease",
             "stale"
         );
         var age = new Option<string?>("--max-staleness")
         {
-            Description = "How old the data may be, such as 5s. Any node can answer then",
+            Description = "Maximum age of the data, such as 5s. Allows any node to serve the query",
             HelpName = "time",
         };
         var index = new Option<string?>("--at-least")
         {
-            Description = "The data has to include the write with this index, such as your last one",
+            Description = "Require the data to include the write at this log index, such as your last write",
             HelpName = "index",
         };
         var limit = new Option<int?>("--limit")
         {
-            Description = "The most rows to print (default 100000)",
+            Description = "Maximum number of rows to print (default 100000)",
             HelpName = "rows",
         };
         var explain = new Option<bool>("--explain")
         {
-            Description = "Print how SQLite would run the query, and don't run it",
+            Description = "Print the query plan instead of running the query",
         };
-        var verb = new GraftVerb("query", "Execute query (read-only)", VerbGroup.Machine)
+        var verb = new GraftVerb("query", "Run a read-only SQL query", VerbGroup.Machine)
         {
             Examples =
             [
@@ -66,7 +66,7 @@ internal static class QueryVerb
             int rowsMax = run.Typed.GetValue(limit) ?? 100_000;
             if (rowsMax <= 0)
             {
-                throw Failure.Usage($"--limit: expected a number above zero, found {rowsMax}");
+                throw Failure.Usage($"--limit: expected a positive number, found {rowsMax}");
             }
 
             return await QueryAsync(run, connection, statement, level, rowsMax, isExplained, cancellation);
@@ -89,19 +89,19 @@ internal static class QueryVerb
             async (client, cancel) => await client.QueryAsync(SqlWire.Encode(query), level, default, cancel),
             cancellation
         );
-        if (MachineAnswer.OfProgram(read.Answer) is { } program)
+        if (StateMachineResponse.OfProgram(read.Answer) is { } program)
         {
-            return await MachineAnswer.PrintAsync(run, program, read.Applied.Value);
+            return await StateMachineResponse.PrintAsync(run, program, read.Applied.Value);
         }
 
-        SqlAnswer answer = run.Shape.Pick(SqlWire.DecodeAnswer(read.Answer));
+        SqlAnswer response = run.Shape.Pick(SqlWire.DecodeAnswer(read.Answer));
         string consistency =
             read.Level == ReadConsistencyKind.Local ? "stale" : read.Level.ToString().ToLowerInvariant();
-        if (run.Format == OutputFormat.Jsonl && answer.FirstFailure is null)
+        if (run.Format == OutputFormat.Jsonl && response.FirstFailure is null)
         {
             await run.Terminal.Out.WriteAsync(
                 string.Concat(
-                    answer
+                    response
                         .Results.OfType<SqlRows>()
                         .Select(static rows => ShellText.Of(rows, new ShellSettings { Mode = ShellMode.Jsonl }))
                 )
@@ -109,9 +109,9 @@ internal static class QueryVerb
             return 0;
         }
 
-        if (run.IsJson && answer.FirstFailure is null)
+        if (run.IsJson && response.FirstFailure is null)
         {
-            await run.Terminal.Out.WriteAsync(AnswerText.Json("QueryResult", answer, json =>
+            await run.Terminal.Out.WriteAsync(AnswerText.Json("QueryResult", response, json =>
                 {
                     json.WriteNumber("index", read.Applied.Value);
                     json.WriteString("consistency", consistency);
@@ -120,31 +120,32 @@ internal static class QueryVerb
             return 0;
         }
 
-        bool isPlan = isExplained && answer.FirstFailure is null && !run.Shape.IsCsv;
+        bool isPlan = isExplained && response.FirstFailure is null && !run.Shape.IsCsv;
         await run.Terminal.Data.WriteAsync(
             isPlan
-                ? string.Concat(answer.Results.OfType<SqlRows>().Select(ShellText.Plan))
-                : AnswerText.Rows(answer, run.Shape)
+                ? string.Concat(response.Results.OfType<SqlRows>().Select(ShellText.Plan))
+                : AnswerText.Rows(response, run.Shape)
         );
-        if (answer.FirstFailure is { } failure)
+        if (response.FirstFailure is { } failure)
         {
-            Failure said = FailureMap.OfSql(failure, statement.Sql, Outcome.None);
+            Failure error = FailureMap.OfSql(failure, statement.Sql, Outcome.None);
             throw new FailureException(
                 failure.Message.Contains("readonly database", StringComparison.Ordinal)
-                    ? said with
+                    ? error with
                     {
-                        Facts = said.Facts.Add("a query can't write"),
+                        Facts = error.Facts.Add("graft query is read-only; use graft command to modify the database"),
                         Hints = ["graft command \"...\""],
                     }
-                    : said
+                    : error
             );
         }
 
-        long rows = answer.Results.OfType<SqlRows>().Sum(each => (long)each.Count);
+        long rows = response.Results.OfType<SqlRows>().Sum(each => (long)each.Count);
         run.Inform(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Words.Count(rows, "row")}, {consistency} at index {Words.Number(read.Applied.Value)}, {connection.Elapsed.TotalMilliseconds:0.0} ms"
+                $"{Words.Count(rows, "row")}, {consistency} at index {Words.Number(read.Applied.Value)}, "
+                    + $"{connection.Elapsed.TotalMilliseconds:0.0} ms"
             )
         );
         return 0;

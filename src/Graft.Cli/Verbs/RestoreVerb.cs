@@ -12,11 +12,11 @@ internal static class RestoreVerb
     {
         var path = new Argument<string>("file")
         {
-            Description = "An SQLite database, or SQL such as graft dump prints, or the folder or URL of an archive",
+            Description = "A SQLite database, a SQL dump, or the directory or URL of an archive",
         };
-        var archive = new MomentRestore();
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print what would be replaced, and change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Don't ask before the data is replaced" };
+        var archive = new ArchiveRestore();
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
         var copy = new Option<string?>("--safety-copy")
         {
             Description = "Where to save the old data (default before-INDEX.db)",
@@ -35,10 +35,11 @@ internal static class RestoreVerb
             ],
             Remarks =
             [
-                "All nodes replace their data at the same moment, or none does. Users, tokens and",
-                "members stay. Stop the programs that write first: what they write until the end",
-                "of the restore is lost.",
-                "From an archive you get its newest moment, or another one by --before or --at.",
+                "The restore is atomic: either all nodes replace their data or none does. Users,",
+                "tokens and members are kept. Stop all applications that write first, because",
+                "writes made before the restore completes are lost.",
+                "For an archive, the default is the latest restore point. Use --before or --at to",
+                "choose another.",
             ],
         };
         archive.AddTo(verb);
@@ -50,7 +51,10 @@ internal static class RestoreVerb
             {
                 if (run.Typed.GetValue(dryRun))
                 {
-                    throw Failure.Usage("--dry-run and --to exclude each other: --to changes no cluster");
+                    throw Failure.Usage(
+                        "--dry-run and --to can't be used together: --to only writes a file and never "
+                            + "changes the cluster"
+                    );
                 }
 
                 return await archive.WriteAsync(run, given, cancellation);
@@ -62,17 +66,17 @@ internal static class RestoreVerb
             if (isArchive)
             {
                 file = scratch.PathOf("archived.db");
-                run.Inform($"{given} has {(await archive.WriteAsync(run, given, file, cancellation)).Place}");
+                run.Inform($"read from {given}: {(await archive.WriteAsync(run, given, file, cancellation)).Place}");
             }
 
-            LocalDatabase source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out bool asksLocalTime);
+            LocalDatabase source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out bool usesLocalTime);
             (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = await InspectAsync(
                 run,
                 connection,
                 cancellation
             );
             if (
-                asksLocalTime
+                usesLocalTime
                 && await ClusterTimeZone.GetAsync(run, connection, cancellation) is { Length: > 0 } name
                 && name != SqlTimeZone.Utc.Name
             )
@@ -87,13 +91,17 @@ internal static class RestoreVerb
                     : run.Typed.GetValue(copy) ?? string.Create(CultureInfo.InvariantCulture, $"before-{index}.db");
             if (safety is not null)
             {
-                Backup.ThrowIfExists(safety, replaces: false, "--safety-copy names another; nothing was changed");
+                Backup.ThrowIfExists(
+                    safety,
+                    replaces: false,
+                    "use --safety-copy to choose another path; nothing was changed"
+                );
             }
 
             if (enforcesKeys && source.BrokenKeys.Count > 0)
             {
                 string broken = string.Join("\n  ", source.BrokenKeys);
-                run.Inform($"{given} breaks foreign keys, and is restored as it is:\n  {broken}");
+                run.Inform($"{given} has foreign key violations, which will be restored unchanged:\n  {broken}");
             }
 
             string plan = Describe(connection, given, source, tables, bytes, safety);
@@ -110,7 +118,7 @@ internal static class RestoreVerb
             await ConfirmAsync(run, plan, tables, run.Typed.GetValue(yes), cancellation);
             if (safety is not null)
             {
-                Backup made = await Backup.FetchAsync(
+                Backup backup = await Backup.FetchAsync(
                     run,
                     connection,
                     safety,
@@ -118,32 +126,33 @@ internal static class RestoreVerb
                     isStale: false,
                     cancellation
                 );
-                run.Inform($"safety copy: {made.Database.Path}  {made.Database.Summary}");
+                run.Inform($"safety copy: {backup.Database.Path}  {backup.Database.Summary}");
             }
 
             ulong at = await DatabaseUpload.SendAsync(run, connection, source.Path, "the database", cancellation);
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? Json("Restored", given, source, tables, safety, at)
-                    : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n{(safety is null ? "" : $"to go back: {run.Terminal.Name} restore {safety}\n")}"
+                    : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n"
+                        + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}\n")}"
             );
             return 0;
         });
     }
 
-    // Makes a private copy to upload, so that no other process can modify it.
+    // Makes a private copy of the database to upload, which no other process can modify.
     private static LocalDatabase Read(
         string path,
         ScratchDirectory scratch,
         string? library,
         SqlTimeZone timeZone,
-        out bool asksLocalTime
+        out bool usesLocalTime
     )
     {
-        asksLocalTime = false;
+        usesLocalTime = false;
         if (!File.Exists(path))
         {
-            throw Failure.Usage($"there is no file '{path}'");
+            throw Failure.Usage($"file '{path}' does not exist");
         }
 
         string copy = scratch.PathOf("restore.db");
@@ -151,7 +160,7 @@ internal static class RestoreVerb
         string content = path;
         try
         {
-            if (IsPackedDatabase(path))
+            if (IsCompressedDatabase(path))
             {
                 content = scratch.PathOf("unpacked.db");
                 using Stream unpacked = FileTypeSniffer.Open(File.OpenRead(path));
@@ -163,11 +172,12 @@ internal static class RestoreVerb
             {
                 using TextSource source = TextSource.Open(path);
                 using StreamReader text = source.OpenSql();
-                asksLocalTime = DatabaseFile.Make(copy, text, library, timeZone);
+                usesLocalTime = DatabaseFile.Make(copy, text, library, timeZone);
                 if (new FileInfo(copy).Length == 0)
                 {
-                    // A failed export leaves an empty file or only comments. Restoring it would erase all data.
-                    throw new DatabaseFileException("it makes no table");
+                    // A failed export leaves an empty file or only comments. Restoring such a file would erase all
+                    // data.
+                    throw new DatabaseFileException("the file creates no tables");
                 }
 
                 return LocalDatabase.Check(copy, library, isToBeLoaded: true);
@@ -179,32 +189,33 @@ internal static class RestoreVerb
             file.CopyTo(copy);
             return LocalDatabase.Check(copy, library, isToBeLoaded: true);
         }
-        catch (Exception unreadable)
-            when (unreadable
+        catch (Exception exception)
+            when (exception
                     is DatabaseFileException
                         or IOException
                         or InvalidDataException
                         or UnauthorizedAccessException
             )
         {
-            // Only reread the file if it could be opened.
-            bool isDatabase = content != path || (unreadable is DatabaseFileException && IsDatabase(path));
+            // Only reread the file if the first attempt was able to open it.
+            bool isDatabase = content != path || (exception is DatabaseFileException && IsDatabase(path));
             throw new FailureException(
                 new Failure(
                     FailureCode.Refused,
                     isDatabase
                         ? $"'{path}' can't be read as a database"
-                        : $"'{path}' is neither a database nor SQL that makes one"
+                        : $"'{path}' is neither a SQLite database nor a valid SQL dump; to load CSV, use graft import"
                 )
                 {
                     Facts =
-                        isDatabase && unreadable.Message.Contains("malformed database schema", StringComparison.Ordinal)
+                        isDatabase && exception.Message.Contains("malformed database schema", StringComparison.Ordinal)
                             ?
                             [
-                                unreadable.Message,
-                                "a newer SQLite may have made it. Which version graft has: graft help limits",
+                                exception.Message,
+                                "the file may have been created by a newer version of SQLite; "
+                                    + "for the version that graft uses, see graft help limits",
                             ]
-                            : [unreadable.Message],
+                            : [exception.Message],
                     Outcome = Outcome.NotApplied,
                 }
             );
@@ -212,26 +223,28 @@ internal static class RestoreVerb
     }
 
     // Compressed SQL text is decompressed by TextSource instead.
-    private static bool IsPackedDatabase(string path)
+    private static bool IsCompressedDatabase(string path)
     {
-        Span<byte> head = stackalloc byte[16];
+        Span<byte> header = stackalloc byte[16];
         using FileStream file = File.OpenRead(path);
-        if (!FileTypeSniffer.IsGzip(head[..file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)]))
+        if (!FileTypeSniffer.IsGzip(header[..file.ReadAtLeast(header, header.Length, throwOnEndOfStream: false)]))
         {
             return false;
         }
 
         file.Position = 0;
         using Stream unpacked = FileTypeSniffer.Open(file);
-        return FileTypeSniffer.IsDatabase(head[..unpacked.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)]);
+        return FileTypeSniffer.IsDatabase(
+            header[..unpacked.ReadAtLeast(header, header.Length, throwOnEndOfStream: false)]
+        );
     }
 
     private static bool IsDatabase(string path)
     {
-        Span<byte> head = stackalloc byte[16];
+        Span<byte> header = stackalloc byte[16];
         using FileStream file = File.OpenRead(path);
-        return file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) == head.Length
-            && head.SequenceEqual("SQLite format 3\0"u8);
+        return file.ReadAtLeast(header, header.Length, throwOnEndOfStream: false) == header.Length
+            && header.SequenceEqual("SQLite format 3\0"u8);
     }
 
     private static async Task<(IReadOnlyList<string> Tables, long Bytes, bool EnforcesKeys, ulong Index)> InspectAsync(
@@ -242,8 +255,10 @@ internal static class RestoreVerb
     {
         var query = new SqlQuery([
             new SqlStatement(
-                "SELECT m.name FROM sqlite_master AS m WHERE m.type='table' AND m.name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND m.name NOT LIKE '\\_graft\\_%' ESCAPE '\\' "
-                    + "AND NOT EXISTS (SELECT 1 FROM sqlite_master AS v WHERE v.sql LIKE 'CREATE VIRTUAL%' AND substr(m.name, 1, length(v.name) + 1) = v.name || '_') ORDER BY m.name"
+                "SELECT m.name FROM sqlite_master AS m WHERE m.type='table' AND m.name NOT LIKE 'sqlite\\_%' ESCAPE "
+                    + "'\\' AND m.name NOT LIKE '\\_graft\\_%' ESCAPE '\\' "
+                    + "AND NOT EXISTS (SELECT 1 FROM sqlite_master AS v WHERE v.sql LIKE 'CREATE VIRTUAL%' AND "
+                    + "substr(m.name, 1, length(v.name) + 1) = v.name || '_') ORDER BY m.name"
             ),
             new SqlStatement("SELECT page_count * 4096 FROM pragma_page_count"),
             new SqlStatement("PRAGMA foreign_keys"),
@@ -251,7 +266,7 @@ internal static class RestoreVerb
         {
             TimeMax = run.Timeout,
         };
-        (SqlAnswer answer, ulong index) = await connection.CallAsync(
+        (SqlAnswer response, ulong index) = await connection.CallAsync(
             CallKind.Read,
             async (client, cancel) =>
             {
@@ -260,12 +275,12 @@ internal static class RestoreVerb
             },
             cancellation
         );
-        if (answer.FirstFailure is { } failure)
+        if (response.FirstFailure is { } failure)
         {
             throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied));
         }
 
-        SqlRows[] rows = [.. answer.Results.OfType<SqlRows>()];
+        SqlRows[] rows = [.. response.Results.OfType<SqlRows>()];
         return (
             [.. Enumerable.Range(0, rows[0].Count).Select(row => rows[0][row][0].Text)],
             rows[1][0][0].Integer,
@@ -286,21 +301,23 @@ internal static class RestoreVerb
         var text = new StringBuilder();
         text.Append(
             tables.Count == 0
-                ? $"plan: fill cluster {connection.Client.Cluster}, which has no tables\n"
-                : $"plan: replace ALL data of cluster {connection.Client.Cluster}\n  now    {Words.Count(tables.Count, "table")}, {Words.Bytes(bytes)}: {Some(tables)}\n"
+                ? $"plan: restore into cluster {connection.Client.Cluster}, which has no tables\n"
+                : $"plan: replace ALL data in cluster {connection.Client.Cluster}\n  now    "
+                    + $"{Words.Count(tables.Count, "table")}, {Words.Bytes(bytes)}: {Abbreviate(tables)}\n"
         );
         text.Append(
-            $"  {(tables.Count == 0 ? "with " : "after")}  {source.Summary}: {Some([.. source.Tables.Select(static table => table.Name)])}\n         from {path}\n"
+            $"  {(tables.Count == 0 ? "data " : "after")}  {source.Summary}: "
+                + $"{Abbreviate([.. source.Tables.Select(static table => table.Name)])}\n         from {path}\n"
         );
         text.Append(
             tables.Count == 0 ? ""
-            : safety is null ? "  no safety copy is made\n"
-            : $"  the data of now is saved as {safety} first\n"
+            : safety is null ? "  no safety copy will be made\n"
+            : $"  the current data will be saved to {safety} first\n"
         );
         return text.ToString();
     }
 
-    private static string Some(IReadOnlyList<string> names) =>
+    private static string Abbreviate(IReadOnlyList<string> names) =>
         names.Count switch
         {
             0 => "none",
@@ -312,24 +329,24 @@ internal static class RestoreVerb
         Invocation run,
         string plan,
         IReadOnlyList<string> tables,
-        bool isGiven,
+        bool isConfirmed,
         CancellationToken cancellation
     )
     {
-        if (isGiven || tables.Count == 0)
+        if (isConfirmed || tables.Count == 0)
         {
             return;
         }
 
         await ConfirmationPrompt.ConfirmWithWordAsync(
             run,
-            $"{plan}Type replace to go on",
+            $"{plan}Type 'replace' to continue",
             "replace",
-            new Failure(FailureCode.Refused, "replacing all data needs confirmation")
+            new Failure(FailureCode.Refused, "replacing all data requires confirmation")
             {
-                Facts = [$"the cluster has {Words.Count(tables.Count, "table")}: {Some(tables)}"],
+                Facts = [$"the cluster has {Words.Count(tables.Count, "table")}: {Abbreviate(tables)}"],
                 Outcome = Outcome.NotApplied,
-                Hints = ["add --dry-run to see the plan, or --yes to carry it out"],
+                Hints = ["add --dry-run to see the plan, or --yes to confirm"],
             },
             cancellation
         );

@@ -13,47 +13,51 @@ internal static class RunVerb
     private static readonly TimeSpan DefaultElection = TimeSpan.FromSeconds(3);
 
     private static readonly Argument<string[]> Words = TrailingArguments.NewArgument(
-        "The program and its arguments, behind --. In front of -- may stand the address of this machine: host:port"
+        "The application's command and arguments, after --. Before --, you can specify this machine's "
+            + "address as host:port"
     );
 
     private static readonly Option<string[]> Database = new("--database")
     {
-        Description = "A SQLite file of the program; several times for several files",
+        Description = "A SQLite database file that the application uses; may be repeated",
         HelpName = "file",
     };
 
     private static readonly Option<string[]> Listen = new("--listen")
     {
-        Description = "Take HTTP requests on this port, and pass them to the program's port, wherever it runs",
+        Description =
+            "Accept HTTP requests on the first port, and forward them to the second port on the machine that runs "
+            + "the application",
         HelpName = "[host]:port=port",
     };
 
     private static readonly Option<string[]> TrustProxy = new("--trust-proxy")
     {
-        Description = "Believe the X-Forwarded- headers of the proxy at this address, or in this network",
+        Description = "Trust X-Forwarded-* headers from the proxy at this address or in this network",
         HelpName = "address",
     };
 
     private static readonly Option<string[]> ListenProxy = new("--listen-proxy")
     {
-        Description = "The same for other protocols: the program is told the caller's address by the PROXY protocol",
+        Description = "Like --listen, but for any TCP protocol. Passes the client address with the PROXY protocol",
         HelpName = "[host]:port=port",
     };
 
     private static readonly Option<string[]> ListenBytes = new("--listen-bytes")
     {
-        Description = "The same without the caller's address: all callers seem to be on the program's machine",
+        Description =
+            "Like --listen-proxy, but without the client address. All clients appear local to the application",
         HelpName = "[host]:port=port",
     };
 
-    // Parsed only so that it can be refused with the reason.
+    // Parsed only so that the error can explain why graft run doesn't support an archive.
     private static readonly Option<string?> Archive = new("--archive") { Hidden = true };
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var verb = new GraftVerb(
             Name,
-            "Run a program with a SQLite file on one of several machines",
+            "Run an unmodified SQLite application with automatic failover",
             VerbGroup.Membership
         )
         {
@@ -67,12 +71,13 @@ internal static class RunVerb
             ],
             Remarks =
             [
-                "Type the same on each machine. Each commit is on two disks before SQLite",
-                "confirms it. If the program's machine fails, another one starts it with all",
-                "confirmed commits. Uploads and other files stay on their machine. Start every",
-                "other command that opens the database by graft exec. --election-timeout is 3s",
-                "by default, so that a short pause doesn't restart the program.",
-                "graft help unchanged-program has all steps.",
+                "Run the same command on each machine. The application runs on one machine at a",
+                "time, and each commit is on two disks before SQLite reports success. If that",
+                "machine fails, another one starts the application with all committed data.",
+                "Uploads and other files are not replicated. Use graft exec for any other command",
+                "that opens the database. --election-timeout defaults to 3s, so that a short",
+                "stall doesn't restart the application.",
+                "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };
         foreach (Option option in StartVerb.OptionsOfNodes)
@@ -91,8 +96,10 @@ internal static class RunVerb
         if (command.Length == 0 || before.Length > 1)
         {
             throw Failure.Usage(
-                command.Length == 0 ? "run needs the program behind --" : $"'{before[1]}' stands in front of --",
-                "graft run --database db.sqlite3 -- PROGRAM ARGUMENTS"
+                command.Length == 0
+                    ? "missing command; put the application's command after --"
+                    : $"unexpected argument '{before[1]}' before --",
+                "graft run --database db.sqlite3 -- COMMAND ARGUMENTS"
             );
         }
 
@@ -124,9 +131,9 @@ internal static class RunVerb
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken cancellation)
     {
-        if (SuperviseVerb.WhyNot is { } why)
+        if (SuperviseVerb.WhyNot is { } reason)
         {
-            throw Failure.Usage(why, "graft help connect");
+            throw Failure.Usage(reason, "graft help connect");
         }
 
         NodeStart start = Read(run);
@@ -134,7 +141,7 @@ internal static class RunVerb
         return await ServedNode.RunAsync(run, start, cancellation);
     }
 
-    // An archive contains the log of the node's own SQL database, which the program doesn't use.
+    // An archive contains the log of the node's own SQL database, which the application doesn't use.
     private static void RefuseArchive(Invocation run)
     {
         if (run.Text(Archive, SettingCatalog.Archive) is not null)
@@ -145,8 +152,8 @@ internal static class RunVerb
                 {
                     Facts =
                     [
-                        "the archive would contain none of the program's data",
-                        "remove the setting, and back up the program's databases regularly",
+                        "the archive would contain none of the application's data",
+                        "remove the setting, and back up the application's databases regularly",
                     ],
                     Hints = ["graft backup FILE"],
                 }
@@ -163,19 +170,21 @@ internal static class RunVerb
         if (databases.Length == 0)
         {
             throw Failure.Usage(
-                "--database is missing: the SQLite file that the program uses",
-                "graft run --database db.sqlite3 -- PROGRAM ARGUMENTS"
+                "--database is required: specify the SQLite file that the application uses",
+                "graft run --database db.sqlite3 -- COMMAND ARGUMENTS"
             );
         }
 
         // Databases are identified by file name, because machines may keep them in different directories.
-        string? twice = databases
+        string? duplicate = databases
             .GroupBy(static each => each.Name, StringComparer.Ordinal)
             .FirstOrDefault(static same => same.Count() > 1)
             ?.Key;
-        return twice is null
+        return duplicate is null
             ? databases
-            : throw Failure.Usage($"--database: two files are called {twice}, and each needs a name of its own");
+            : throw Failure.Usage(
+                $"--database: file names must be unique, but more than one file is named '{duplicate}'"
+            );
     }
 
     private static TrustedProxies ReadProxies(Invocation run)
@@ -189,10 +198,10 @@ internal static class RunVerb
                 text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             );
         }
-        catch (FormatException wrong)
+        catch (FormatException exception)
         {
             string source = typed.Length > 0 ? TrustProxy.Name : run.Terminal.SourceOf(variable);
-            throw Failure.Usage($"{source}: {wrong.Message.TrimEnd('.')}");
+            throw Failure.Usage($"{source}: {exception.Message.TrimEnd('.')}");
         }
     }
 
@@ -205,9 +214,9 @@ internal static class RunVerb
             {
                 rule = ListenRule.Parse(text);
             }
-            catch (FormatException wrong)
+            catch (FormatException exception)
             {
-                throw Failure.Usage($"{option.Name}: {wrong.Message.TrimEnd('.')}");
+                throw Failure.Usage($"{option.Name}: {exception.Message.TrimEnd('.')}");
             }
 
             yield return new AppProxyOptions(rule, mode);

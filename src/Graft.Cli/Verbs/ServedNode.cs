@@ -9,11 +9,11 @@ namespace Graft.Cli;
 /// <summary>Runs a node in this process, for <c>graft start</c> and <c>graft run</c>.</summary>
 internal static class ServedNode
 {
-    // An election takes about a second. A longer wait means that there is no majority.
+    // An election takes about a second. A longer wait means that the cluster lacks a quorum.
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReadyPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Starts the node and runs it until Ctrl+C or SIGTERM.</summary>
+    /// <summary>Runs the node until Ctrl+C or SIGTERM.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="read">The node's startup configuration.</param>
     /// <param name="cancellation">Stops the node.</param>
@@ -35,12 +35,13 @@ internal static class ServedNode
         if (read.Unchanged is null && Directory.Exists(ProgramNode.PagesIn(data)))
         {
             throw new FailureException(
-                new Failure(FailureCode.Refused, $"{data} belongs to a node of graft run")
+                new Failure(FailureCode.Refused, $"{data} belongs to a node that was started with graft run")
                 {
                     Facts =
                     [
-                        "the databases of its program need it",
-                        "start it by the same graft run as before, or name another directory by --data",
+                        "the application's databases depend on this directory",
+                        "start the node with the same graft run command as before, or choose another "
+                            + "directory with --data",
                     ],
                 }
             );
@@ -50,24 +51,25 @@ internal static class ServedNode
         if (!run.IsJson)
         {
             string framework = $"{RuntimeInformation.FrameworkDescription}, {RuntimeInformation.RuntimeIdentifier}";
-            string life = program is { Staying: true } ? ", which stays" : ", run for each command";
+            string mode = program is { Staying: true } ? ", kept running" : ", run once per command";
             await PrintAsync(
                 run,
                 $"graft {GraftVersion.Text}  ({framework})\ndata    {data}{(isNew ? "  new" : "")}\n"
-                    + (program is not null ? $"machine {program.Path}{life}\n" : "")
+                    + (program is not null ? $"fsm     {program.Path}{mode}\n" : "")
                     + (isNew ? DescribeFirst(start) : "")
             );
         }
 
-        using IDisposable? survived = FileSizeSignal.Survive(loggers.CreateLogger("Graft"));
+        using IDisposable? fileSizeSignal = FileSizeSignal.Survive(loggers.CreateLogger("Graft"));
         await ListenAddress.WaitAsync(run, start.Listen, stop.Token);
-        Task whole = Task.Run(AssemblyPreloader.Load, CancellationToken.None);
+        Task preloading = Task.Run(AssemblyPreloader.Load, CancellationToken.None);
         start.LoggerFactory = loggers;
         start.BeforeJoin = (member, cancel) => StateMachineCheck.EnsureSameKindAsync(run, read, member, cancel);
         start.ConfigureNode += node => node.JoinProgress = new JoinReport(run, start.Name ?? start.Listen.ToString());
         await using NodeHost node = await BeginAsync(read, stop.Token);
 
-        // Write the marker on every start, because the first one may have been interrupted before this point.
+        // Write the state machine's marker file on every start, because the first start may have been interrupted
+        // before this point.
         if (program is not null)
         {
             await program.WriteMarkerAsync(data);
@@ -80,21 +82,21 @@ internal static class ServedNode
                 {
                     Facts =
                     [
-                        $"cluster {node.Cluster} has no member {node.Id} any more",
-                        $"to have it back as a new member, delete {data} and start it again",
+                        $"{node.Id} is no longer a member of cluster {node.Cluster}",
+                        $"to rejoin as a new member, delete {data} and start the node again",
                     ],
                     Hints = [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
                 }
             );
         }
 
-        await whole;
+        await preloading;
         Task ready = ReportReadyAsync(run, node, stop.Token);
         _ = ReportOtherClusterAsync(run, node.OtherCluster, data);
         NodeEnd end = await node.RunAsync(
             () =>
                 run.Inform(
-                    "removed from its cluster; it idles until it's taken in again: "
+                    "this node was removed from the cluster and is now idle; to re-add the node, run: "
                         + $"graft member add {node.Address} -c PEER"
                 ),
             stop.Token
@@ -106,17 +108,16 @@ internal static class ServedNode
         {
             case NodeEndKind.Failed:
                 throw new FailureException(
-                    new Failure(FailureCode.Error, "the node can't go on") { Facts = [end.Message] }
+                    new Failure(FailureCode.Error, "the node stopped because of a fatal error")
+                    {
+                        Facts = [end.Message],
+                    }
                 );
             case NodeEndKind.Removed:
-                await PrintAsync(
-                    run,
-                    "NodeRemoved",
-                    $"removed from its cluster; {data} is left in place, and can be deleted"
-                );
+                await PrintAsync(run, "NodeRemoved", $"removed from the cluster; {data} was kept and can be deleted");
                 break;
             default:
-                await PrintAsync(run, "NodeStopped", "stopped; it stays a member");
+                await PrintAsync(run, "NodeStopped", "stopped; the node is still a member of the cluster");
                 break;
         }
 
@@ -126,10 +127,11 @@ internal static class ServedNode
     private static string DescribeFirst(ServerOptions start) =>
         (start.Found, start.Join.Count == 0) switch
         {
-            (true, true) => "new     founding a cluster\n",
-            (true, false) => $"new     founding a cluster, unless one of {string.Join(", ", start.Join)} has one\n",
+            (true, true) => "new     bootstrapping a cluster\n",
+            (true, false) =>
+                $"new     bootstrapping a cluster, unless one already exists at {string.Join(", ", start.Join)}\n",
             (false, false) => $"join    through {string.Join(", ", start.Join)}\n",
-            (false, true) => "join    through a member that looks for this node, or by graft bootstrap\n",
+            (false, true) => "join    waiting for a member to contact this node, or for graft bootstrap\n",
         };
 
     private static async Task<NodeHost> BeginAsync(NodeStart read, CancellationToken cancellation)
@@ -139,40 +141,44 @@ internal static class ServedNode
         {
             return await NodeHost.StartAsync(read, cancellation);
         }
-        catch (FoundingRefusedException refused)
+        catch (FoundingRefusedException exception)
         {
             throw Failed(
                 FailureCode.Refused,
-                "no cluster was founded",
-                refused,
+                "can't bootstrap a new cluster",
+                exception,
                 "graft member list",
                 "graft start ADDRESS -c PEER"
             );
         }
-        catch (OutdatedDirectoryException refused)
+        catch (OutdatedDirectoryException exception)
         {
             throw Failed(
                 FailureCode.Refused,
-                $"{start.DataDirectory} is an older copy of this node's data",
-                refused,
+                $"{start.DataDirectory} is an outdated copy of this node's data",
+                exception,
                 "graft help replace-a-machine"
             );
         }
-        catch (StorageRefusedException refused)
+        catch (StorageRefusedException exception)
         {
-            throw Failed(FailureCode.Refused, $"the data in {start.DataDirectory} was refused", refused);
+            throw Failed(
+                FailureCode.Refused,
+                $"the data directory {start.DataDirectory} was refused at startup",
+                exception
+            );
         }
-        catch (Exception wrong) when (wrong is ArgumentException or SqliteLibraryException)
+        catch (Exception exception) when (exception is ArgumentException or SqliteLibraryException)
         {
-            throw Failed(FailureCode.Usage, "the node can't be started like this", wrong);
+            throw Failed(FailureCode.Usage, "invalid node configuration", exception);
         }
-        catch (Exception denied)
-            when (denied is UnauthorizedAccessException or DiskException { Error: DiskError.Denied })
+        catch (Exception exception)
+            when (exception is UnauthorizedAccessException or DiskException { Error: DiskError.Denied })
         {
-            throw DataDirectory.Denied(start.DataDirectory!, denied);
+            throw DataDirectory.Denied(start.DataDirectory!, exception);
         }
-        catch (Exception failed)
-            when (failed
+        catch (Exception exception)
+            when (exception
                     is IOException
                         or GraftException
                         or StorageFailedException
@@ -180,34 +186,30 @@ internal static class ServedNode
                         or System.Net.Sockets.SocketException
             )
         {
-            throw Failed(FailureCode.Error, "the node didn't start", failed);
+            throw Failed(FailureCode.Error, "the node failed to start", exception);
         }
         catch (OperationCanceledException)
         {
-            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted before the node was up"));
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted while the node was starting"));
         }
     }
 
-    private static FailureException Failed(
-        FailureCode code,
-        string message,
-        Exception because,
-        params string[] hints
-    ) => new(new Failure(code, message) { Facts = [ExceptionText.Of(because)], Hints = [.. hints] });
+    private static FailureException Failed(FailureCode code, string message, Exception cause, params string[] hints) =>
+        new(new Failure(code, message) { Facts = [ExceptionText.Of(cause)], Hints = [.. hints] });
 
-    // Reports a missing majority early, so that an operator or script that starts the other members next can continue.
+    // Reports a missing quorum early, so that an operator or script that starts the other members next can continue.
     private static async Task ReportReadyAsync(Invocation run, NodeHost node, CancellationToken stop)
     {
-        string stopping = $"stop    Ctrl+C keeps it a member; graft stop {node.Address} takes it out\n";
-        if (!await node.TakesWritesAsync(ReadyTimeout, stop))
+        string stopping = $"stop    Ctrl+C (stays a member), or graft stop {node.Address} (leaves the cluster)\n";
+        if (!await node.WaitUntilWritableAsync(ReadyTimeout, stop))
         {
-            const string Why = "it takes no writes yet: too few members of its cluster answer";
+            const string Reason = "not accepting writes yet: too few members are reachable for a quorum";
             await PrintAsync(
                 run,
-                run.IsJson ? OfNode("NodeWaiting", node) : $"waits   {Describe(node)}\n        {Why}\n{stopping}"
+                run.IsJson ? OfNode("NodeWaiting", node) : $"waiting {Describe(node)}\n        {Reason}\n{stopping}"
             );
             stopping = "";
-            while (!stop.IsCancellationRequested && !await node.TakesWritesAsync(ReadyTimeout, stop))
+            while (!stop.IsCancellationRequested && !await node.WaitUntilWritableAsync(ReadyTimeout, stop))
             {
                 // A removed node's read fails immediately, so avoid a busy loop.
                 await Task.Delay(ReadyPause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -229,22 +231,24 @@ internal static class ServedNode
             json.WriteString("cluster", node.Cluster);
         });
 
-    // The node runs and appears healthy. The only symptom is its absence from the intended cluster.
+    // Warns if this node's data and the nodes to join belong to different clusters. The mistake is otherwise easy to
+    // miss, because the node runs and appears healthy.
     private static async Task ReportOtherClusterAsync(Invocation run, Task<string> found, string data)
     {
-        string what = await found;
+        string message = await found;
         await PrintAsync(
             run,
             run.IsJson
-                ? JsonText.OfKind("OtherCluster", json => json.WriteString("message", what))
-                : $"wrong cluster? {what} To join them, start it with another directory than {data}.\n"
+                ? JsonText.OfKind("OtherCluster", json => json.WriteString("message", message))
+                : $"wrong cluster? {message} To join those nodes, start this node with a data directory other "
+                    + $"than {data}.\n"
         );
     }
 
     private static Task PrintAsync(Invocation run, string kind, string text) =>
         PrintAsync(run, run.IsJson ? JsonText.OfKind(kind, _ => { }) : $"{text}\n");
 
-    // A node keeps serving even if its output is closed.
+    // Ignores a closed output stream, because the node must keep serving.
     private static async Task PrintAsync(Invocation run, string text)
     {
         try
@@ -256,7 +260,7 @@ internal static class ServedNode
         catch (IOException closed) when (Terminal.IsClosedOutput(closed)) { }
     }
 
-    // Standard input closes when the process holding the other end exits, for whatever reason.
+    // Standard input closes when the process holding the other end of the pipe exits, for any reason.
     private static async Task StopAtEndOfInputAsync(TextReader input, CancellationTokenSource stop)
     {
         // Use another thread, because reading the console blocks.

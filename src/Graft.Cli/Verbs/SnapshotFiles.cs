@@ -15,7 +15,7 @@ internal static class SnapshotFiles
     {
         Argument<string> directory = DirectoryArgument();
         return verbs.With(
-            new GraftVerb("list", "List and check the snapshots in a node's data directory")
+            new GraftVerb("list", "List and verify the snapshots in a node's data directory")
             {
                 Arguments = { directory },
                 Examples = ["graft snapshot list graft-data/127.0.0.1-8080"],
@@ -27,31 +27,35 @@ internal static class SnapshotFiles
                     run.IsJson ? JsonText.OfKind("SnapshotList", json =>
                         {
                             json.WriteStartArray("snapshots");
-                            foreach (SnapshotVerdict one in all)
+                            foreach (SnapshotVerdict verdict in all)
                             {
                                 json.WriteStartObject();
-                                Write(json, one);
+                                Write(json, verdict);
                                 json.WriteEndObject();
                             }
 
                             json.WriteEndArray();
                         })
-                    : all.Length == 0 ? "there is no snapshot yet: the log has all entries\n"
+                    : all.Length == 0 ? "no snapshots yet; the log contains all entries\n"
                     : run.Shape.Of(
                         [">index", ">term", ">size", "state"],
-                        all.Select(static one =>
+                        all.Select(static verdict =>
                             (IReadOnlyList<string>)
                                 [
-                                    Words.Number(IndexOf(one)),
-                                    one.Description?.Snapshot.Last.Term.Value.ToString(CultureInfo.InvariantCulture)
+                                    Words.Number(IndexOf(verdict)),
+                                    verdict.Description?.Snapshot.Last.Term.Value.ToString(CultureInfo.InvariantCulture)
                                         ?? "?",
-                                    one.Description is { } said ? Words.Bytes(said.Snapshot.Bytes) : "?",
-                                    StateOf(one),
+                                    verdict.Description is { } description
+                                        ? Words.Bytes(description.Snapshot.Bytes)
+                                        : "?",
+                                    StateOf(verdict),
                                 ]
                         )
                     )
                 );
-                return all.All(static one => one.Validity == SnapshotValidity.Valid) ? 0 : (int)FailureCode.Findings;
+                return all.All(static verdict => verdict.Validity == SnapshotValidity.Valid)
+                    ? 0
+                    : (int)FailureCode.Findings;
             }
         );
     }
@@ -65,7 +69,7 @@ internal static class SnapshotFiles
             Arity = ArgumentArity.ZeroOrOne,
         };
         return verbs.With(
-            new GraftVerb("show", "Show one snapshot: its node, its last entry, and the members")
+            new GraftVerb("show", "Show a snapshot's cluster, last entry and members")
             {
                 Arguments = { directory, index },
                 Examples = ["graft snapshot show graft-data/127.0.0.1-8080"],
@@ -74,7 +78,7 @@ internal static class SnapshotFiles
             {
                 SnapshotVerdict[] all = Read(run.Typed.GetValue(directory)!);
                 string? typed = run.Typed.GetValue(index)?.Replace(",", "", StringComparison.Ordinal);
-                SnapshotVerdict one = (
+                SnapshotVerdict verdict = (
                     typed is null
                         ? all.LastOrDefault()
                         : Array.Find(all, each => IndexOf(each).ToString(CultureInfo.InvariantCulture) == typed)
@@ -82,22 +86,23 @@ internal static class SnapshotFiles
                     ?? throw new FailureException(
                         new Failure(
                             FailureCode.Usage,
-                            typed is null ? "there is no snapshot" : $"there is no snapshot at index {typed}"
+                            typed is null ? "no snapshots found" : $"no snapshot found at index {typed}"
                         )
                         {
                             Facts =
                                 all.Length > 0
                                     ?
                                     [
-                                        $"there are: {string.Join(", ", all.Select(static each => Words.Number(IndexOf(each))))}",
+                                        "available snapshots: "
+                                            + $"{string.Join(", ", all.Select(static each => Words.Number(IndexOf(each))))}",
                                     ]
                                     : [],
                         }
                     );
                 await run.Terminal.Out.WriteAsync(
-                    run.IsJson ? JsonText.OfKind("Snapshot", json => Write(json, one)) : Describe(one)
+                    run.IsJson ? JsonText.OfKind("Snapshot", json => Write(json, verdict)) : Describe(verdict)
                 );
-                return one.Validity == SnapshotValidity.Valid ? 0 : (int)FailureCode.Findings;
+                return verdict.Validity == SnapshotValidity.Valid ? 0 : (int)FailureCode.Findings;
             }
         );
     }
@@ -105,7 +110,7 @@ internal static class SnapshotFiles
     private static Argument<string> DirectoryArgument() =>
         new("directory") { Description = "The node's data directory" };
 
-    // A graft node has only one group, and its snapshot file names sort in log order.
+    // A graft node has only one group, so sorting by file name puts the snapshots in log order.
     private static SnapshotVerdict[] Read(string directory) => DataDirectory.Read(directory, disk =>
         {
             string folder = Path.Join(directory, Folder);
@@ -120,48 +125,50 @@ internal static class SnapshotFiles
                 : [];
         });
 
-    private static ulong IndexOf(SnapshotVerdict one) =>
-        one.Description?.Snapshot.Last.Index.Value
+    private static ulong IndexOf(SnapshotVerdict verdict) =>
+        verdict.Description?.Snapshot.Last.Index.Value
         ?? ulong.Parse(
-            Path.GetFileName(one.File).Split('-')[0],
+            Path.GetFileName(verdict.File).Split('-')[0],
             NumberStyles.AllowHexSpecifier,
             CultureInfo.InvariantCulture
         );
 
-    private static string StateOf(SnapshotVerdict one) =>
-        one.Validity switch
+    private static string StateOf(SnapshotVerdict verdict) =>
+        verdict.Validity switch
         {
             SnapshotValidity.Valid => "ok",
-            SnapshotValidity.Damaged => "DAMAGED",
-            SnapshotValidity.OtherCluster => "of another cluster",
-            _ => "of a format that isn't known",
+            SnapshotValidity.Damaged => "CORRUPT",
+            SnapshotValidity.OtherCluster => "from another cluster",
+            _ => "unknown format",
         };
 
-    private static string Describe(SnapshotVerdict one) =>
-        one.Description is { } said
-            ? $"index     {Words.Number(said.Snapshot.Last.Index.Value)}, of term {said.Snapshot.Last.Term.Value}\n"
-                + $"cluster   {said.Cluster}\n"
-                + $"members   {said.Snapshot.Membership}\n"
-                + $"size      {Words.Bytes(said.Snapshot.Bytes)}, of which {Words.Bytes(said.ContentBytes)} are the state machine's\n"
-                + $"file      {one.File}\n"
-                + "state     ok: every byte is what was written\n"
-            : $"{one}\n";
+    private static string Describe(SnapshotVerdict verdict) =>
+        verdict.Description is { } description
+            ? $"index     {Words.Number(description.Snapshot.Last.Index.Value)}, term "
+                + $"{description.Snapshot.Last.Term.Value}\n"
+                + $"cluster   {description.Cluster}\n"
+                + $"members   {description.Snapshot.Membership}\n"
+                + $"size      {Words.Bytes(description.Snapshot.Bytes)}, including "
+                + $"{Words.Bytes(description.ContentBytes)} of state machine data\n"
+                + $"file      {verdict.File}\n"
+                + "state     ok: checksums verified\n"
+            : $"{verdict}\n";
 
-    private static void Write(System.Text.Json.Utf8JsonWriter json, SnapshotVerdict one)
+    private static void Write(System.Text.Json.Utf8JsonWriter json, SnapshotVerdict verdict)
     {
-        json.WriteNumber("index", IndexOf(one));
-        json.WriteString("file", one.File);
-        json.WriteString("state", one.Validity.ToString());
-        if (one.Description is { } said)
+        json.WriteNumber("index", IndexOf(verdict));
+        json.WriteString("file", verdict.File);
+        json.WriteString("state", verdict.Validity.ToString());
+        if (verdict.Description is { } description)
         {
-            json.WriteNumber("term", said.Snapshot.Last.Term.Value);
-            json.WriteNumber("bytes", said.Snapshot.Bytes);
-            json.WriteNumber("contentBytes", said.ContentBytes);
-            json.WriteString("members", said.Snapshot.Membership.ToString());
+            json.WriteNumber("term", description.Snapshot.Last.Term.Value);
+            json.WriteNumber("bytes", description.Snapshot.Bytes);
+            json.WriteNumber("contentBytes", description.ContentBytes);
+            json.WriteString("members", description.Snapshot.Membership.ToString());
         }
         else
         {
-            json.WriteString("why", one.ToString());
+            json.WriteString("why", verdict.ToString());
         }
     }
 }

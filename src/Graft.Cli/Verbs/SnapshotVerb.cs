@@ -7,28 +7,28 @@ internal static class SnapshotVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb("snapshot", "Take and show snapshots, which keep a node's log short", VerbGroup.Safety)
+        var verb = new GraftVerb("snapshot", "Take and inspect snapshots, which allow log compaction", VerbGroup.Safety)
         {
-            Remarks = ["Nodes take snapshots by themselves. To keep a copy of your data, use graft", "backup."],
+            Remarks = ["Nodes take snapshots automatically. To back up your data, use graft backup."],
         };
         verb.Subcommands.Add(
             verbs.With(
-                new GraftVerb("now", "Take a snapshot on the node of -c, and wait until it's done")
+                new GraftVerb("now", "Take a snapshot on the node given by -c, and wait for completion")
                 {
                     Examples = ["graft snapshot now -c 127.0.0.1:8081"],
                 },
                 async (run, cancellation) =>
                 {
                     using var http = new NodeHttp(run, run.Seeds.Addresses);
-                    HttpResponseMessage answer;
+                    HttpResponseMessage response;
                     await using (WaitNotice.Begin(run, "waiting for the snapshot"))
                     {
-                        answer = await http.SendAsync(HttpMethod.Post, "snapshot", null, cancellation);
+                        response = await http.SendAsync(HttpMethod.Post, "snapshot", null, cancellation);
                     }
 
-                    using (answer)
+                    using (response)
                     {
-                        string? index = answer.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
+                        string? index = response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
                             ? values.First()
                             : null;
                         await run.Terminal.Out.WriteAsync(
@@ -41,8 +41,9 @@ internal static class SnapshotVerb
                                         json.WriteNumber("index", ulong.Parse(index, CultureInfo.InvariantCulture));
                                     }
                                 })
-                            : index is null ? $"{http.Node} has one already that nothing has followed\n"
-                            : $"{http.Node} has a snapshot at index {Words.Number(ulong.Parse(index, CultureInfo.InvariantCulture))}\n"
+                            : index is null ? $"{http.Node} already has an up-to-date snapshot\n"
+                            : $"{http.Node} has a snapshot at index "
+                                + $"{Words.Number(ulong.Parse(index, CultureInfo.InvariantCulture))}\n"
                         );
                         return 0;
                     }

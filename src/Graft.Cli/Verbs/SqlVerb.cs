@@ -11,25 +11,26 @@ internal static class SqlVerb
     {
         var sql = new Argument<string?>("sql")
         {
-            Description = "Statements to run. Without them the shell reads from the standard input",
+            Description = "Statements to run. If omitted, the shell reads standard input",
             Arity = ArgumentArity.ZeroOrOne,
         };
         Option<string?> mode = Globals.Choice(
             "--mode",
             null,
-            "How rows are printed",
+            "Output format for rows",
             [.. Enum.GetNames<ShellMode>().Select(name => name.ToLowerInvariant())]
         );
-        var verb = new GraftVerb(Name, "SQL shell", VerbGroup.Machine)
+        var verb = new GraftVerb(Name, "Open an interactive SQL shell, or run a script", VerbGroup.Machine)
         {
             Arguments = { sql },
             Options = { mode },
             Examples = ["graft sql", "graft sql < script.sql", "graft sql --mode json \"SELECT * FROM users\""],
             Remarks =
             [
-                "It reads and writes. A transaction (BEGIN ... COMMIT) keeps nobody waiting;",
-                "if others have changed what it read, COMMIT fails: run it again. .help lists",
-                "the commands that begin with a dot. A script ends at its first error.",
+                "The shell can read and write. Transactions (BEGIN ... COMMIT) are optimistic and",
+                "never block other clients. If another client changes data that the transaction",
+                "has read, COMMIT fails and you must retry the transaction. Type .help to list",
+                "the dot commands. A script stops at the first error.",
             ],
         };
         verb.Aliases.Add("shell");
@@ -67,7 +68,7 @@ internal static class SqlVerb
                 _ => run.Terminal.IsInputTerminal ? ShellMode.Box : ShellMode.Table,
             }
         : Enum.TryParse(typed, ignoreCase: true, out ShellMode mode) && typed.All(char.IsAsciiLetter) ? mode
-        : throw Failure.Usage($"--mode: there is no mode '{typed}'");
+        : throw Failure.Usage($"--mode: unknown mode '{typed}'");
 
     private static async Task<int> RunScriptAsync(
         Invocation run,
@@ -85,11 +86,11 @@ internal static class SqlVerb
         await TryAsync(() => session.EndAsync(cancellation));
         return code;
 
-        async Task TryAsync(Func<Task> take)
+        async Task TryAsync(Func<Task> action)
         {
             try
             {
-                await take();
+                await action();
             }
             catch (FailureException failed) when (!settings.Bails)
             {

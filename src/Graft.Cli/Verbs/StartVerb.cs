@@ -13,8 +13,8 @@ internal static class StartVerb
     // The rest of the shutdown must also fit within GraftProgram.TerminationTimeout.
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(15);
 
-    // The same limits as in NodeOptions. Checked here because a node that waits for its cluster would only detect a bad
-    // value much later.
+    // The same limits as in NodeOptions. Checked here because a node that is waiting to join a cluster would only
+    // detect a bad value much later.
     private static readonly TimeSpan ElectionMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ElectionMax = TimeSpan.FromMinutes(1);
 
@@ -22,8 +22,7 @@ internal static class StartVerb
 
     private static readonly Argument<string?> Address = new("address")
     {
-        Description =
-            $"Where the node listens, for other nodes and for clients: host:port (default {SeedList.Default})",
+        Description = $"The host:port to listen on for nodes and clients (default {SeedList.Default})",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
@@ -34,63 +33,66 @@ internal static class StartVerb
     };
     private static readonly Option<string?> Advertise = new("--advertise")
     {
-        Description = "Where others reach the node, if that isn't where it listens",
+        Description = "Address that other nodes and clients connect to, if different from the listen address",
         HelpName = "host:port",
     };
     private static readonly Option<bool> Bootstrap = new("--bootstrap")
     {
-        Description = "Create a new cluster. The same as -c with the node's own address",
+        Description = "Create a new cluster. Same as -c with the node's own address",
     };
     private static readonly Option<bool> NoBootstrap = new("--no-bootstrap")
     {
-        Description = "Never create a cluster. Join one, or wait for graft bootstrap",
+        Description = "Never create a cluster. Join an existing one, or wait for graft bootstrap",
     };
     private static readonly Option<bool> ForceNew = new("--force-new")
     {
-        Description = "Create a new cluster even if this address belongs to another one",
+        Description = "Create a new cluster even if this address belongs to an existing cluster",
     };
     private static readonly Option<bool> Learner = new("--learner")
     {
-        Description = "Join without a vote: the node has all data and answers reads",
+        Description = "Join as a learner, which replicates all data and serves reads but does not vote",
     };
     private static readonly Option<string?> Election = new("--election-timeout")
     {
         Description =
-            "How long a node waits for a silent leader before it starts an election, the same on every node (default 500ms)",
+            "How long a node waits without hearing from the leader before starting an election. "
+            + "Use the same value on every node (default 500ms)",
         HelpName = "time",
     };
     private static readonly Option<string?> Level = Globals.Choice(
         "--log-level",
         null,
-        "How much the node logs, to the error output (default info)",
+        "Minimum level of the messages logged to stderr (default info)",
         Levels
     );
     private static readonly Option<string?> Name = new("--name")
     {
-        Description = "A name for the node, for graft status and other lists",
+        Description = "A name for the node, shown in graft status and other output",
         HelpName = "name",
     };
-    private static readonly Option<bool> AllowAnybody = new("--allow-anonymous")
+    private static readonly Option<bool> AllowAnonymous = new("--allow-anonymous")
     {
         Description =
-            "Accept other machines without --secret-file. Any program that reaches the port may do everything",
+            "Accept connections from other machines without authentication (no --secret-file). "
+            + "Anyone who can reach the port has full access",
     };
 
     private static readonly Option<string?> Machine = new("--fsm")
     {
-        Description = "Use a program of your own in the place of SQLite, the same on every node",
+        Description = "Use this program as the state machine instead of SQLite. Must be the same on every node",
         HelpName = "program",
     };
     private static readonly Option<string?> Protocol = Globals.Choice(
         "--fsm-protocol",
         null,
-        "Run that program once for each command (default), or keep it running and send it lines of JSON",
+        "How to run the --fsm program: once per command (once, the default), or as a long-running process that "
+            + "exchanges JSON lines (lines)",
         "once",
         "lines"
     );
     private static readonly Option<string?> Sqlite = new("--sqlite")
     {
-        Description = "Use another SQLite library, by path or name, the same on every node (default bundled)",
+        Description = "Path or name of the SQLite library to use. Must be the same on every node (default bundled)",
         HelpName = "library",
     };
     private static readonly Option<string?> Keys = Globals.Choice(
@@ -102,27 +104,27 @@ internal static class StartVerb
     );
     private static readonly Option<string?> Zone = new("--time-zone")
     {
-        Description = "What a new cluster takes for SQL's 'localtime', such as Europe/Berlin",
+        Description = "Time zone for 'localtime' in SQL in a new cluster, such as Europe/Berlin",
         HelpName = "zone",
     };
 
     private static readonly Option<string[]> AllowHost = new("--allow-host")
     {
-        Description = "Accept HTTP requests to this host name; * for any name. Addresses are always accepted",
+        Description = "Accept HTTP requests for this host name, or * for any. IP addresses are always accepted",
         HelpName = "name",
     };
     private static readonly Option<bool> RequireCert = new("--require-cert")
     {
-        Description = "Accept only clients with a certificate of --ca",
+        Description = "Require clients to present a certificate signed by --ca",
     };
     private static readonly Option<bool> AllowPlain = new("--allow-plain")
     {
-        Description = "Accept connections without TLS too, while you turn TLS on in a running cluster",
+        Description = "Also accept connections without TLS, while you enable TLS in a running cluster",
     };
     private static readonly Option<string?> Page = Globals.Choice(
         "--ui",
         null,
-        "What the console may do: on (default, all that its user may), readonly or off",
+        "Web console access: on (default; limited only by the user's permissions), readonly or off",
         "on",
         "readonly",
         "off"
@@ -131,42 +133,42 @@ internal static class StartVerb
     private static readonly Option<string?> Delay = new("--stop-delay")
     {
         Description =
-            "When the node is stopped, go on serving for this time, while load balancers take it out " + "(default 0s)",
+            "How long to keep serving during shutdown, so that load balancers can drain the node (default 0s)",
         HelpName = "time",
     };
 
     private static readonly Option<string?> Otlp = new("--otlp")
     {
-        Description = "Send metrics and traces to this collector (or OTEL_EXPORTER_OTLP_ENDPOINT)",
+        Description = "Send metrics and traces to this OpenTelemetry collector (or set OTEL_EXPORTER_OTLP_ENDPOINT)",
         HelpName = "url",
     };
     private static readonly Option<string?> Archive = new("--archive")
     {
-        Description = "Archive all writes in this folder or bucket, such as s3://BUCKET/PREFIX?region=REGION",
+        Description = "Archive all writes to this directory or bucket, such as s3://BUCKET/PREFIX?region=REGION",
         HelpName = "url",
     };
 
     private static readonly Option<string?> ArchiveKey = new("--archive-key")
     {
-        Description = "Encrypt the archive with the key in this file: 64 hexadecimal digits",
+        Description = "Encrypt the archive with the key in this file (64 hexadecimal digits)",
         HelpName = "file",
     };
 
     private static readonly Option<string?> ArchiveDays = new("--archive-days")
     {
-        Description = "For how many days any moment can be restored from the archive (default 30)",
+        Description = "Archive retention in days, for point-in-time recovery (default 30)",
         HelpName = "days",
     };
 
     private static readonly Option<bool> Tied = new("--tied") { Hidden = true };
 
-    /// <summary>The options that apply to every node, whatever it runs.</summary>
+    /// <summary>The options that <c>graft start</c> and <c>graft run</c> have in common.</summary>
     internal static IReadOnlyList<Option> OptionsOfNodes =>
         [
             Data,
             Name,
             Advertise,
-            AllowAnybody,
+            AllowAnonymous,
             AllowHost,
             RequireCert,
             AllowPlain,
@@ -180,7 +182,7 @@ internal static class StartVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb(VerbNames.Start, "Start cluster node", VerbGroup.Membership)
+        var verb = new GraftVerb(VerbNames.Start, "Start a cluster node", VerbGroup.Membership)
         {
             Arguments = { Address },
             Options =
@@ -188,7 +190,7 @@ internal static class StartVerb
                 Data,
                 Name,
                 Advertise,
-                AllowAnybody,
+                AllowAnonymous,
                 AllowHost,
                 RequireCert,
                 AllowPlain,
@@ -219,12 +221,12 @@ internal static class StartVerb
             ],
             Remarks =
             [
-                "The first node names its own address behind -c: it creates the cluster. All",
-                "others name a node that runs, and join it. You start a node again in the same",
-                "way. It runs until Ctrl+C or SIGTERM, and then stays a member. graft stop",
-                "removes it.",
-                "In a service use --no-bootstrap: after the loss of its disk a node must not",
-                "create a second cluster. graft bootstrap creates the first one.",
+                "To create a cluster, start the first node with its own address as -c. To join,",
+                "start each other node with the address of a running node as -c. Use the same",
+                "command to restart a node. A node runs until Ctrl+C or SIGTERM, and remains a",
+                "member afterward. To remove a node from the cluster, use graft stop.",
+                "In a service, use --no-bootstrap, so that a node that loses its disk can't",
+                "create a second cluster. Create the cluster once with graft bootstrap instead.",
             ],
         };
         return verbs.With(verb, RunAsync);
@@ -244,10 +246,10 @@ internal static class StartVerb
     internal static NodeStart Read(Invocation run, NodeAddress listen)
     {
         ParseResult typed = run.Typed;
-        NodeAddress? advertised = run.Text(Advertise, SettingCatalog.Advertise) is { } said
-            ? SeedList.ReadOne(said, run.SourceOf(Advertise, SettingCatalog.Advertise))
+        NodeAddress? advertised = run.Text(Advertise, SettingCatalog.Advertise) is { } advertiseText
+            ? SeedList.ReadOne(advertiseText, run.SourceOf(Advertise, SettingCatalog.Advertise))
             : null;
-        (bool found, var join) = NodeStart.Decide(
+        (bool bootstraps, var join) = NodeStart.Decide(
             listen,
             advertised,
             run.Seeds.Addresses,
@@ -259,9 +261,9 @@ internal static class StartVerb
         string data = run.Text(Data, SettingCatalog.Data) ?? NodeStart.DefaultData(listen);
         ServerOptions server = NodeStart.NewServer(data, listen);
         server.Advertised = advertised;
-        server.Found = found;
+        server.Found = bootstraps;
         server.Name = run.Text(Name, SettingCatalog.Name);
-        server.AllowAnonymousBeyondLoopback = run.IsOn(AllowAnybody, SettingCatalog.AllowAnonymous);
+        server.AllowAnonymousBeyondLoopback = run.IsOn(AllowAnonymous, SettingCatalog.AllowAnonymous);
         server.SecretFile = run.SecretFile;
         server.Tls = ReadTls(run);
         server.JoinAs = typed.GetValue(Learner) ? MemberKind.Learner : MemberKind.Voter;
@@ -279,7 +281,7 @@ internal static class StartVerb
         server.StopDelay = ReadDelay(run);
         if (ReadKeys(run) is { } keys)
         {
-            // If the setting is absent, the node follows its cluster.
+            // If the setting is absent, the node adopts the cluster's value.
             server.ForeignKeys = keys;
         }
 
@@ -291,8 +293,8 @@ internal static class StartVerb
             node.ElectionTimeout = election ?? node.ElectionTimeout;
         };
 
-        // The default seed is a loopback address. A node on a non-loopback address would wait for it forever, and no
-        // cluster could be created.
+        // Ignore the default seed, which is a loopback address, for a --no-bootstrap node on a non-loopback address.
+        // The node would wait for that seed forever, and no cluster could be created.
         foreach (
             NodeAddress seed in typed.GetValue(NoBootstrap) && run.Seeds.IsDefault && !listen.IsLoopback ? [] : join
         )
@@ -326,18 +328,18 @@ internal static class StartVerb
         return Durations.TryParse(text, out TimeSpan delay) && delay >= TimeSpan.Zero && delay <= DelayMax
             ? delay
             : throw Failure.Usage(
-                $"{run.SourceOf(Delay, SettingCatalog.StopDelay)}: expected a time up to {Durations.Format(DelayMax)}, "
-                    + $"found '{text}'"
+                $"{run.SourceOf(Delay, SettingCatalog.StopDelay)}: expected a duration of at most "
+                    + $"{Durations.Format(DelayMax)}, found '{text}'"
             );
     }
 
     private static string? ReadArchive(Invocation run)
     {
         string? text = run.Text(Archive, SettingCatalog.Archive);
-        string? complaint = null;
-        return text is null || ArchiveUrl.Parse(text, out complaint) is not null
+        string? error = null;
+        return text is null || ArchiveUrl.Parse(text, out error) is not null
             ? text
-            : throw Failure.Usage($"{run.SourceOf(Archive, SettingCatalog.Archive)}: {complaint!.TrimEnd('.')}");
+            : throw Failure.Usage($"{run.SourceOf(Archive, SettingCatalog.Archive)}: {error!.TrimEnd('.')}");
     }
 
     private static TimeSpan ReadDays(Invocation run)
@@ -348,7 +350,8 @@ internal static class StartVerb
             && days is > 0 and < 36_500
             ? TimeSpan.FromDays(days)
             : throw Failure.Usage(
-                $"{run.SourceOf(ArchiveDays, SettingCatalog.ArchiveDays)}: expected a number of days, found '{text}'"
+                $"{run.SourceOf(ArchiveDays, SettingCatalog.ArchiveDays)}: "
+                    + $"expected a number of days from 1 to 36499, found '{text}'"
             );
     }
 
@@ -364,12 +367,13 @@ internal static class StartVerb
         return election >= ElectionMin && election <= ElectionMax
             ? election
             : throw Failure.Usage(
-                $"{source}: expected a time from {Durations.Format(ElectionMin)} to {Durations.Format(ElectionMax)}, "
+                $"{source}: expected a duration from {Durations.Format(ElectionMin)} to "
+                    + $"{Durations.Format(ElectionMax)}, "
                     + $"found {Durations.Format(election)}"
             );
     }
 
-    /// <summary>Returns whether to enforce foreign keys, or null if it isn't specified.</summary>
+    /// <summary>Returns whether to enforce foreign keys, or null if the setting is absent.</summary>
     internal static bool? ReadKeys(Invocation run) =>
         run.Text(Keys, SettingCatalog.ForeignKeys) switch
         {
@@ -397,7 +401,8 @@ internal static class StartVerb
         string protocol = run.Text(Protocol, SettingCatalog.MachineProtocol) ?? "once";
         return protocol is not ("once" or "lines")
                 ? throw Failure.Usage(
-                    $"{run.SourceOf(Protocol, SettingCatalog.MachineProtocol)}: expected once or lines, found '{protocol}'"
+                    $"{run.SourceOf(Protocol, SettingCatalog.MachineProtocol)}: "
+                        + $"expected once or lines, found '{protocol}'"
                 )
             : run.Text(Machine, SettingCatalog.Machine) is { } path
                 ? ProgramMachine.Find(path, protocol == "lines", run.SourceOf(Machine, SettingCatalog.Machine))
@@ -407,9 +412,9 @@ internal static class StartVerb
     private static Uri? ReadUrl(string? text, string source) =>
         string.IsNullOrEmpty(text) ? null
         : Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url
-        : throw Failure.Usage($"{source}: expected an address such as http://localhost:4318, found '{text}'");
+        : throw Failure.Usage($"{source}: expected a URL such as http://localhost:4318, found '{text}'");
 
-    // The server validates these options too, but words its errors for library users.
+    // The server validates these options too, but the server's error messages are written for library users.
     internal static void Validate(Invocation run, ServerOptions start)
     {
         string verb = run.Typed.CommandResult.Command.Name;
@@ -425,12 +430,12 @@ internal static class StartVerb
         if (start.SecretFile is { Length: > 0 } secret && !File.Exists(secret))
         {
             throw new FailureException(
-                new Failure(FailureCode.Usage, $"there is no file '{secret}' for the secret")
+                new Failure(FailureCode.Usage, $"secret file '{secret}' does not exist")
                 {
                     Facts =
                     [
-                        "each node needs the secret of its cluster in a file",
-                        "copy the file of another node, or make one for a new cluster",
+                        "every node must have a file that contains the cluster secret",
+                        "copy the file from another node, or generate a secret for a new cluster",
                     ],
                     Hints = [$"openssl rand -hex 32 > {ShellWord.Of(secret)}"],
                 }
@@ -442,13 +447,13 @@ internal static class StartVerb
             throw new FailureException(
                 new Failure(
                     FailureCode.Usage,
-                    $"{start.Listen} is reached from other machines, and nobody would have to log in"
+                    $"{start.Listen} is reachable from other machines, but authentication is off"
                 )
                 {
                     Facts =
                     [
-                        "--secret-file FILE has everybody log in",
-                        "--allow-anonymous lets whoever reaches the port do anything",
+                        "use --secret-file FILE to require authentication",
+                        "or use --allow-anonymous to give full access to anyone who can reach the port",
                     ],
                     Hints = ["openssl rand -hex 32 > secret", $"graft {verb} {start.Listen} --secret-file secret"],
                 }
@@ -458,7 +463,8 @@ internal static class StartVerb
         if (start.Found && start.JoinAs == MemberKind.Learner)
         {
             throw Failure.Usage(
-                "--learner: a node that founds a cluster is its first voter. A learner joins one",
+                "--learner: the node that bootstraps a cluster must be a voter; "
+                    + "a learner can only join an existing cluster",
                 $"graft start {start.Listen} -c PEER --learner"
             );
         }
@@ -468,7 +474,8 @@ internal static class StartVerb
             throw new FailureException(
                 new Failure(
                     FailureCode.Usage,
-                    $"{start.Listen} is every address of this machine, and others have to be told one of them"
+                    $"--advertise is required, because {start.Listen} is a wildcard address that other nodes "
+                        + "can't connect to"
                 )
                 {
                     Hints = [$"graft {verb} {start.Listen} --advertise HOST:{start.Listen.Port}"],
@@ -486,17 +493,17 @@ internal static class StartVerb
     private static void ValidateBootstrapFlags(Invocation run, ServerOptions start)
     {
         (string flag, string meaning) = run.Typed.GetValue(Bootstrap)
-            ? ("--bootstrap", "founds a new cluster with this node as its first member")
-            : ("--force-new", "founds a new cluster although another one has this address");
+            ? ("--bootstrap", "creates a new cluster with this node as the first member")
+            : ("--force-new", "creates a new cluster even if this address belongs to an existing cluster");
         if (run.Typed.GetValue(NoBootstrap) && (run.Typed.GetValue(Bootstrap) || run.Typed.GetValue(ForceNew)))
         {
             throw new FailureException(
-                new Failure(FailureCode.Usage, $"{flag} and --no-bootstrap exclude each other")
+                new Failure(FailureCode.Usage, $"{flag} and --no-bootstrap can't be used together")
                 {
                     Facts =
                     [
                         $"{flag} {meaning}",
-                        "with --no-bootstrap the node joins a cluster, or waits until there is one",
+                        "--no-bootstrap makes the node join an existing cluster, or wait until one is created",
                     ],
                     Hints =
                     [
@@ -514,24 +521,26 @@ internal static class StartVerb
         bool allowsPlain = run.IsOn(AllowPlain, SettingCatalog.AllowPlain);
         return run.Tls is { CertificatePath: null }
                 ? throw Failure.Usage(
-                    "a node that listens with TLS needs a certificate: --cert, and --key",
+                    "a node that uses TLS requires a certificate: specify --cert and --key",
                     "graft start --cert node.pem --key node.key --ca ca.pem"
                 )
             : isRequired && run.Tls?.AuthorityPath is null
                 ? throw Failure.Usage(
-                    "--require-cert needs --ca: the authority whose certificates are taken",
+                    "--require-cert requires --ca, the certificate authority that signs client certificates",
                     "graft start --cert node.pem --ca ca.pem --require-cert"
                 )
             : isRequired && allowsPlain
                 ? throw Failure.Usage(
-                    "--require-cert and --allow-plain exclude each other: a connection without TLS shows no certificate",
+                    "--require-cert and --allow-plain can't be used together: "
+                        + "a connection without TLS has no client certificate",
                     "graft start --cert node.pem --ca ca.pem --require-cert",
                     "graft start --cert node.pem --ca ca.pem --allow-plain"
                 )
             : run.Tls is { } tls ? tls with { RequiresClientCertificate = isRequired, AllowsPlain = allowsPlain }
             : allowsPlain
                 ? throw Failure.Usage(
-                    "--allow-plain needs --cert: without a certificate there is no TLS, and all connections are plain",
+                    "--allow-plain requires --cert: without a certificate, TLS is off and all connections are "
+                        + "already plaintext",
                     "graft start --cert node.pem --ca ca.pem --allow-plain"
                 )
             : null;
@@ -550,7 +559,8 @@ internal static class StartVerb
         return NodeAddress.TryParse(text, out NodeAddress address, out string error)
             ? address
             : throw Failure.Usage(
-                $"{(typed is null ? run.Terminal.SourceOf(SettingCatalog.Listen.Variable) : "start")}: {error.TrimEnd('.')}"
+                $"{(typed is null ? run.Terminal.SourceOf(SettingCatalog.Listen.Variable) : "start")}: "
+                    + $"{error.TrimEnd('.')}"
             );
     }
 

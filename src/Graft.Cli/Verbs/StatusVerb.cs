@@ -17,15 +17,16 @@ internal static class StatusVerb
     {
         var check = new Option<bool>("--check")
         {
-            Description = "Print one line. The exit code is 8 if a voter is down or a member doesn't apply writes",
+            Description =
+                "Print a one-line summary. The exit code is 8 if a voter is down or a member is not applying writes",
         };
         var watch = new Option<bool>("--watch", "-w")
         {
-            Description = "Repeat until Ctrl+C. In a pipe it prints one line each time",
+            Description = "Refresh until Ctrl+C. If the output is piped, print one line per refresh",
         };
         var interval = new Option<string?>("--interval")
         {
-            Description = "How often --watch looks (default 1s)",
+            Description = "Refresh interval for --watch (default 1s)",
             HelpName = "time",
         };
         var verb = new GraftVerb("status", "Show cluster health", VerbGroup.Administration)
@@ -83,28 +84,28 @@ internal static class StatusVerb
             : StatusText.ForPeople(cluster, view, vitals, run.Shape, run.Seeds.CommandSuffix);
     }
 
-    // Prefers the leader's view. Without a majority there is no leader to wait for, and the members' own views must be
-    // shown within a second. With an explicit timeout, waits for a leader instead.
+    // Prefers the leader's view. Without a quorum, no leader can be elected, so the members' own views must be shown
+    // within a second. With an explicit timeout, waits for a leader instead.
     private static async Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollAsync(
         Invocation run,
         Connection connection,
         CancellationToken cancellation
     )
     {
-        Task<MembersQuery?> led = MembersQuery.QueryAsync(run, cancellation);
-        bool isSlow = await Task.WhenAny(led, Task.Delay(LeaderTimeout, cancellation)) != led;
-        LeaderlessQuery? alone =
-            (isSlow || await led is null) && run.OutageTimeout < run.Timeout
+        Task<MembersQuery?> leaderQuery = MembersQuery.QueryAsync(run, cancellation);
+        bool isSlow = await Task.WhenAny(leaderQuery, Task.Delay(LeaderTimeout, cancellation)) != leaderQuery;
+        LeaderlessQuery? localViews =
+            (isSlow || await leaderQuery is null) && run.OutageTimeout < run.Timeout
                 ? await LeaderlessQuery.QueryAsync(run, cancellation)
                 : null;
-        if (await led is { } found)
+        if (await leaderQuery is { } found)
         {
             return (found.Cluster, found.View, null);
         }
 
-        if (alone is { View.HearsLeader: false } && ClusterHealth.Of(alone.View) is { HasQuorum: false })
+        if (localViews is { View.HearsLeader: false } && ClusterHealth.Of(localViews.View) is { HasQuorum: false })
         {
-            return (alone.Cluster, null, alone.View);
+            return (localViews.Cluster, null, localViews.View);
         }
 
         try

@@ -13,21 +13,21 @@ internal static class StopVerb
             verbs,
             new Argument<string?>("member")
             {
-                Description = "The node: its name, host:port or id (default: the node of -c)",
+                Description = "Name, host:port or ID of the node (default: the node given by -c)",
                 Arity = ArgumentArity.ZeroOrOne,
             }
         );
-        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan, and change nothing" };
-        var verb = new GraftVerb("stop", "Stop cluster node", VerbGroup.Membership)
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
+        var verb = new GraftVerb("stop", "Remove a node from the cluster and shut it down", VerbGroup.Membership)
         {
             Arguments = { target },
             Options = { dryRun },
             Examples = ["graft stop 127.0.0.1:8082 -c 127.0.0.1:8080"],
             Remarks =
             [
-                "The node leaves the cluster and ends. Its data stays on the disk. If it leads,",
-                "it hands leadership over first. To restart a node, don't use this command: end",
-                "its process with Ctrl+C or SIGTERM, so that it stays a member.",
+                "The node leaves the cluster and exits. Its data remains on disk. A leader",
+                "transfers leadership first. Don't use this command to restart a node. Instead,",
+                "stop the process with Ctrl+C or SIGTERM, so that the node remains a member.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -41,12 +41,12 @@ internal static class StopVerb
             if (view.Membership.Quorum.Incoming.Voters == 1 && member.Member.IsVoter)
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Refused, "the last voter can't leave its cluster")
+                    new Failure(FailureCode.Refused, "can't remove the last voter from the cluster")
                     {
                         Facts =
                         [
-                            $"{NodeNames.Name(member)} has the only copy of the data",
-                            "to restart it, end its process with Ctrl+C or SIGTERM",
+                            $"{NodeNames.Name(member)} is the only voter",
+                            "to stop or restart the node, use Ctrl+C or send SIGTERM to the process",
                         ],
                         Outcome = Outcome.NotApplied,
                     }
@@ -62,7 +62,7 @@ internal static class StopVerb
                 return await MemberChange.RunAsync(
                     run,
                     connection,
-                    $"stop {NodeNames.Name(member)}, and remove it",
+                    $"remove {NodeNames.Name(member)} and shut it down",
                     request,
                     isDryRun: true,
                     isYes: false,
@@ -75,17 +75,20 @@ internal static class StopVerb
                 (client, cancel) => client.Roster.ChangeAsync(request, default, cancel),
                 cancellation
             );
-            bool isTold = changed.Told.Contains(member.Node);
+            bool isNotified = changed.Told.Contains(member.Node);
             await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("MembersChanged", json =>
                     {
                         json.WriteString("removed", member.Node.ToString());
                         json.WriteString("address", member.Address);
-                        json.WriteBoolean("told", isTold);
+                        json.WriteBoolean("told", isNotified);
                         json.WriteNumber("index", changed.Index.Value);
                     }) : $"removed from cluster {NodeNames.Name(member)}\n");
-            if (!isTold)
+            if (!isNotified)
             {
-                run.Inform("it didn't answer: if its process still runs, end it yourself");
+                run.Inform(
+                    "the node did not respond to the shutdown request; "
+                        + "if the process is still running, stop it manually"
+                );
             }
 
             return 0;

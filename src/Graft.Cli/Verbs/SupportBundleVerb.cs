@@ -12,7 +12,7 @@ internal static class SupportBundleVerb
     {
         var target = new Argument<string?>("file")
         {
-            Description = "The archive (default: graft-support-TIME.zip)",
+            Description = "The zip file to create (default: graft-support-TIME.zip)",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var data = new Option<string[]>("--data")
@@ -22,7 +22,7 @@ internal static class SupportBundleVerb
         };
         var dryRun = new Option<bool>("--dry-run")
         {
-            Description = "Print what the archive would have, and write nothing",
+            Description = "List the contents of the bundle without writing a file",
         };
         var verb = new GraftVerb(
             "support-bundle",
@@ -35,8 +35,8 @@ internal static class SupportBundleVerb
             Examples = ["graft support-bundle", "graft support-bundle --data graft-data/127.0.0.1-8080"],
             Remarks =
             [
-                "The archive has no data and no SQL. Passwords, tokens and keys are removed;",
-                "names of hosts, members and files aren't. Look into it before you send it.",
+                "The bundle contains no data and no SQL. Passwords, tokens and keys are redacted,",
+                "but host, member and file names are not. Review the bundle before sharing it.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -50,9 +50,9 @@ internal static class SupportBundleVerb
             if (!isDryRun && (File.Exists(path) || Directory.Exists(path)))
             {
                 throw new FailureException(
-                    new Failure(FailureCode.Refused, $"the file '{path}' exists already")
+                    new Failure(FailureCode.Refused, $"the file '{path}' already exists")
                     {
-                        Facts = ["name another; nothing was written"],
+                        Facts = ["choose another file name; nothing was written"],
                     }
                 );
             }
@@ -61,7 +61,9 @@ internal static class SupportBundleVerb
             var bundle = new SupportBundle(Redactor.Of(run.Settings, ofNodes));
             bundle.Add(
                 "client.txt",
-                $"graft {GraftVersion.Text}\n{RuntimeInformation.FrameworkDescription}\n{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}\n{Words.Count(Environment.ProcessorCount, "processor")}\n{run.Terminal.Time.GetUtcNow():O}\n"
+                $"graft {GraftVersion.Text}\n{RuntimeInformation.FrameworkDescription}\n"
+                    + $"{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}\n"
+                    + $"{Words.Count(Environment.ProcessorCount, "processor")}\n{run.Terminal.Time.GetUtcNow():O}\n"
             );
             bundle.Add(
                 "settings.txt",
@@ -107,7 +109,7 @@ internal static class SupportBundleVerb
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, $"'{path}' can't be written") { Facts = [failed.Message.TrimEnd('.')] }
+                new Failure(FailureCode.Error, $"can't write '{path}'") { Facts = [failed.Message.TrimEnd('.')] }
             );
         }
     }
@@ -138,7 +140,7 @@ internal static class SupportBundleVerb
         + (
             isDryRun
                 ? "nothing was written\n"
-                : $"wrote {path}: no data, no SQL, no secrets; look into it before you send it\n"
+                : $"wrote {path} (no data, SQL or secrets); review the file before sharing\n"
         );
 
     private static string Json(SupportBundle bundle, string path, bool isDryRun) =>

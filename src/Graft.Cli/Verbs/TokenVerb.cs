@@ -12,12 +12,12 @@ internal static class TokenVerb
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var verb = new GraftVerb("token", "Manage tokens, with which programs log in", VerbGroup.Administration)
+        var verb = new GraftVerb("token", "Manage access tokens for applications", VerbGroup.Administration)
         {
             Remarks =
             [
-                "A token has the permissions of its user. It's shown only once, because the",
-                "cluster keeps only a hash of it.",
+                "A token has the same permissions as its user. Each token is shown only once,",
+                "because the cluster stores only a hash.",
             ],
         };
         verb.Subcommands.Add(Create(verbs));
@@ -28,19 +28,19 @@ internal static class TokenVerb
 
     private static GraftVerb Create(VerbBuilder verbs)
     {
-        var user = new Argument<string>("user") { Description = "The user whose permissions the token has" };
+        var user = new Argument<string>("user") { Description = "The user that the token authenticates as" };
         var note = new Option<string?>("--note")
         {
-            Description = "A note, such as the program that uses the token",
+            Description = "A note, such as the name of the application that uses the token",
             HelpName = "text",
         };
         var expires = new Option<string?>("--expires")
         {
-            Description = $"When the token expires: 12h, 30d, or never (default {Default})",
+            Description = $"Token lifetime, such as 12h or 30d, or never to disable expiration (default {Default})",
             HelpName = "time",
         };
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("create", "Make a token, and print it. It can't be shown again")
+        var verb = new GraftVerb("create", "Create and print a token, which can't be shown again")
         {
             Arguments = { user },
             Options = { note, expires, dryRun },
@@ -48,42 +48,42 @@ internal static class TokenVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            DateTimeOffset? end = ReadEnd(run.Typed.GetValue(expires) ?? Default, run.Terminal.Time.GetUtcNow());
+            DateTimeOffset? expiry = ReadExpiry(run.Typed.GetValue(expires) ?? Default, run.Terminal.Time.GetUtcNow());
             (string text, string id, Verifier verifier) = Credential.NewToken();
             bool isDryRun = run.Typed.GetValue(dryRun);
-            string what = await AccountEdit.MakeAsync(
+            string summary = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
                 list =>
                 {
                     string owner = AccountEdit.Find(list, run.Typed.GetValue(user)!).Name;
-                    var token = new AccountToken(id, owner, run.Typed.GetValue(note) ?? "", end, verifier);
+                    var token = new AccountToken(id, owner, run.Typed.GetValue(note) ?? "", expiry, verifier);
                     return (
                         new AccountChange.AddToken(list.Revision, token),
-                        $"make a token of {owner}, which {Describe(end)}"
+                        $"create a token for {owner} that {Describe(expiry)}"
                     );
                 },
                 cancellation
             );
             if (isDryRun)
             {
-                return await AccountEdit.ReportAsync(run, isDryRun, what);
+                return await AccountEdit.ReportAsync(run, isDryRun, summary);
             }
 
             await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TokenCreated", json =>
                     {
                         json.WriteString("id", id);
                         json.WriteString("token", text);
-                        json.WriteString("expires", end?.ToString("O", CultureInfo.InvariantCulture));
+                        json.WriteString("expires", expiry?.ToString("O", CultureInfo.InvariantCulture));
                     }) : $"{text}\n");
-            run.Inform($"token {id} {Describe(end)}; it isn't shown again");
+            run.Inform($"token {id} {Describe(expiry)}; save the token now, because it can't be shown again");
             return 0;
         });
     }
 
     private static GraftVerb List(VerbBuilder verbs) =>
         verbs.Calling(
-            new GraftVerb("list", "List tokens, without their secret part") { Examples = ["graft token list"] },
+            new GraftVerb("list", "List tokens, without their secret values") { Examples = ["graft token list"] },
             async (run, connection, cancellation) =>
             {
                 AccountList list = await AccountEdit.ListAsync(connection, cancellation);
@@ -101,16 +101,16 @@ internal static class TokenVerb
                             }
 
                             json.WriteEndArray();
-                        }) : run.Shape.Of(["id", "user", "expires", "?note"], list.Tokens.Values.Select(token => (IReadOnlyList<string>)[token.Id, token.User, token.Expires?.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture) ?? "never", token.Note])));
+                        }) : run.Shape.Of(["id", "user", "expires", "?note"], list.Tokens.Values.Select(token => (IReadOnlyList<string>)[token.Id, token.User, token.Expires?.ToString("yyyy-MM-dd " + "HH:mm'Z'", CultureInfo.InvariantCulture) ?? "never", token.Note])));
                 return 0;
             }
         );
 
     private static GraftVerb Revoke(VerbBuilder verbs)
     {
-        var id = new Argument<string>("id") { Description = "The token's id, from graft token list" };
+        var id = new Argument<string>("id") { Description = "The token ID, as shown by graft token list" };
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("revoke", "Revoke a token, so that nobody can log in with it")
+        var verb = new GraftVerb("revoke", "Revoke a token")
         {
             Arguments = { id },
             Options = { dryRun },
@@ -119,26 +119,29 @@ internal static class TokenVerb
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
-            string which = run.Typed.GetValue(id)!;
-            string what = await AccountEdit.MakeAsync(
+            string tokenId = run.Typed.GetValue(id)!;
+            string summary = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
                 list =>
-                    list.Tokens.GetValueOrDefault(which) is { } token
-                        ? (new AccountChange.RevokeToken(list.Revision, which), $"revoke token {which} of {token.User}")
-                        : throw AccountEdit.Refused($"there is no token '{which}'", "graft token list"),
+                    list.Tokens.GetValueOrDefault(tokenId) is { } token
+                        ? (
+                            new AccountChange.RevokeToken(list.Revision, tokenId),
+                            $"revoke token {tokenId} of user {token.User}"
+                        )
+                        : throw AccountEdit.Refused($"token '{tokenId}' does not exist", "graft token list"),
                 cancellation
             );
-            return await AccountEdit.ReportAsync(run, isDryRun, what);
+            return await AccountEdit.ReportAsync(run, isDryRun, summary);
         });
     }
 
-    private static string Describe(DateTimeOffset? end) =>
-        end is { } set
-            ? $"expires {set.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture)}"
+    private static string Describe(DateTimeOffset? expiry) =>
+        expiry is { } set
+            ? $"expires at {set.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture)}"
             : "never expires";
 
-    private static DateTimeOffset? ReadEnd(string text, DateTimeOffset now)
+    private static DateTimeOffset? ReadExpiry(string text, DateTimeOffset now)
     {
         if (text == "never")
         {
@@ -147,6 +150,6 @@ internal static class TokenVerb
 
         return Durations.TryParse(text, out TimeSpan length) && length > TimeSpan.Zero
             ? now + length
-            : throw Failure.Usage($"--expires: expected a time such as 12h or 30d, or never, found '{text}'");
+            : throw Failure.Usage($"--expires: expected a duration such as 12h or 30d, or never, found '{text}'");
     }
 }

@@ -16,12 +16,12 @@ internal static class UserVerb
         {
             Remarks =
             [
-                "Permissions: admin, read, write, and read:TABLE or write:TABLE for one table. To",
-                "change rows, a user needs read too if the statement looks at rows. To change",
-                "tables, a user needs read and write.",
-                "Nodes started with --secret-file ask for logins. With that secret you can always",
-                "log in: to make the first user, or to give the last administrator a new",
-                "password.",
+                "The permissions are admin, read and write, and read:TABLE and write:TABLE for a",
+                "single table. A write statement that reads rows also requires read. Schema",
+                "changes require both read and write.",
+                "Nodes started with --secret-file require authentication. You can always",
+                "authenticate with the cluster secret, for example to create the first user or to",
+                "reset the last administrator's password.",
             ],
         };
         verb.Subcommands.Add(Add(verbs));
@@ -29,8 +29,8 @@ internal static class UserVerb
         verb.Subcommands.Add(List(verbs));
         verb.Subcommands.Add(Remove(verbs));
         verb.Subcommands.Add(Password(verbs));
-        verb.Subcommands.Add(Rights(verbs, "grant", "Give a user permissions", isGranted: true));
-        verb.Subcommands.Add(Rights(verbs, "revoke", "Take permissions from a user", isGranted: false));
+        verb.Subcommands.Add(Rights(verbs, "grant", "Grant permissions to a user", isGranted: true));
+        verb.Subcommands.Add(Rights(verbs, "revoke", "Revoke permissions from a user", isGranted: false));
         return verb;
     }
 
@@ -39,13 +39,13 @@ internal static class UserVerb
         Argument<string> name = Name();
         var permissions = new Argument<string[]>("permission")
         {
-            Description = "What the user may do: admin, read, write, read:TABLE, write:TABLE",
+            Description = "Permissions to grant: admin, read, write, read:TABLE, write:TABLE",
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<string?> file = NewPasswordFile();
         var none = new Option<bool>("--no-password")
         {
-            Description = "The user has no password, and logs in with tokens",
+            Description = "Create a user without a password, who authenticates with tokens only",
         };
         Option<bool> dryRun = AccountEdit.DryRun();
         var verb = new GraftVerb("add", "Add a user")
@@ -64,71 +64,71 @@ internal static class UserVerb
             AccountRights rights = Changed(AccountRights.None, run.Typed.GetValue(permissions) ?? [], isGranted: true);
             bool isDryRun = run.Typed.GetValue(dryRun);
             Verifier? password = isDryRun || run.Typed.GetValue(none) ? null : NewPassword(run, file, user);
-            string what = await AccountEdit.MakeAsync(
+            string summary = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
                 list =>
                     list.Accounts.ContainsKey(user)
                         ? throw AccountEdit.Refused(
-                            $"the user '{user}' exists already",
+                            $"user '{user}' already exists",
                             $"graft user grant {user} PERMISSION",
                             $"graft user passwd {user}"
                         )
                         : (
                             new AccountChange.Put(list.Revision, user, rights, password),
-                            $"add {user} with {Describe(rights)}"
+                            $"add user {user} with {Describe(rights)}"
                         ),
                 cancellation
             );
-            return await AccountEdit.ReportAsync(run, isDryRun, what);
+            return await AccountEdit.ReportAsync(run, isDryRun, summary);
         });
     }
 
     private static GraftVerb Import(VerbBuilder verbs)
     {
-        var file = new Argument<string>("file") { Description = "The file of rqlited's flag -auth" };
+        var file = new Argument<string>("file") { Description = "The file passed to rqlited with -auth" };
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("import", "Add the users of rqlite's -auth file")
+        var verb = new GraftVerb("import", "Import users from an rqlite -auth file")
         {
             Arguments = { file },
             Options = { dryRun },
             Examples = ["graft user import auth.json --dry-run"],
-            Remarks = ["Users that exist already stay as they are."],
+            Remarks = ["Existing users are not changed."],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
             AuthFile users = AuthFile.Read(await SqlInput.ReadFileAsync(run.Typed.GetValue(file)!, cancellation));
-            AccountList there = await AccountEdit.ListAsync(connection, cancellation);
+            AccountList existing = await AccountEdit.ListAsync(connection, cancellation);
             foreach (
                 (string user, string password, AccountRights rights) in users.Users.Where(each =>
-                    !there.Accounts.ContainsKey(each.Name)
+                    !existing.Accounts.ContainsKey(each.Name)
                 )
             )
             {
                 Verifier? verifier = isDryRun ? null : Verifier.OfPassword(password);
-                string what = await AccountEdit.MakeAsync(
+                string summary = await AccountEdit.MakeAsync(
                     connection,
                     isDryRun,
                     list =>
                         (
                             new AccountChange.Put(list.Revision, user, rights, verifier),
-                            $"add {user} with {Describe(rights)}"
+                            $"add user {user} with {Describe(rights)}"
                         ),
                     cancellation
                 );
-                await AccountEdit.ReportAsync(run, isDryRun, what);
+                await AccountEdit.ReportAsync(run, isDryRun, summary);
             }
 
             foreach (
                 string omitted in users.Omitted.Concat(
                     users
-                        .Users.Where(each => there.Accounts.ContainsKey(each.Name))
-                        .Select(static each => $"{each.Name}: there is such a user already")
+                        .Users.Where(each => existing.Accounts.ContainsKey(each.Name))
+                        .Select(static each => $"{each.Name}: user already exists")
                 )
             )
             {
-                run.Inform($"left out: {omitted}");
+                run.Inform($"skipped: {omitted}");
             }
 
             return 0;
@@ -139,7 +139,7 @@ internal static class UserVerb
     {
         Argument<string> name = Name();
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("remove", "Remove a user and its tokens")
+        var verb = new GraftVerb("remove", "Remove a user and the user's tokens")
         {
             Arguments = { name },
             Options = { dryRun },
@@ -148,7 +148,7 @@ internal static class UserVerb
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
-            string what = await AccountEdit.MakeAsync(
+            string summary = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
                 list =>
@@ -157,12 +157,12 @@ internal static class UserVerb
                     int tokens = list.Tokens.Values.Count(token => token.User == user);
                     return (
                         new AccountChange.Remove(list.Revision, user),
-                        $"remove {user}{(tokens > 0 ? $" and {Words.Count(tokens, "token")}" : "")}"
+                        $"remove user {user}{(tokens > 0 ? $" and {Words.Count(tokens, "token")}" : "")}"
                     );
                 },
                 cancellation
             );
-            return await AccountEdit.ReportAsync(run, isDryRun, what);
+            return await AccountEdit.ReportAsync(run, isDryRun, summary);
         });
     }
 
@@ -171,12 +171,12 @@ internal static class UserVerb
         Argument<string> name = Name();
         Option<string?> file = NewPasswordFile();
         Option<bool> dryRun = AccountEdit.DryRun();
-        var verb = new GraftVerb("passwd", "Give a user a new password")
+        var verb = new GraftVerb("passwd", "Change a user's password")
         {
             Arguments = { name },
             Options = { file, dryRun },
             Examples = ["graft user passwd ada", "graft user passwd root --secret-file /etc/graft/secret"],
-            Remarks = ["Sessions with the old password end. Tokens stay."],
+            Remarks = ["Sessions that used the old password are closed. Tokens remain valid."],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
@@ -184,7 +184,7 @@ internal static class UserVerb
             bool isDryRun = run.Typed.GetValue(dryRun);
             AccountEdit.Find(await AccountEdit.ListAsync(connection, cancellation), user);
             Verifier? password = isDryRun ? null : NewPassword(run, file, user);
-            string what = await AccountEdit.MakeAsync(
+            string summary = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
                 list =>
@@ -194,7 +194,7 @@ internal static class UserVerb
                     ),
                 cancellation
             );
-            return await AccountEdit.ReportAsync(run, isDryRun, what);
+            return await AccountEdit.ReportAsync(run, isDryRun, summary);
         });
     }
 
@@ -216,22 +216,22 @@ internal static class UserVerb
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
-            string[] which = run.Typed.GetValue(permissions)!;
-            string what = await AccountEdit.MakeAsync(
+            string[] permissionNames = run.Typed.GetValue(permissions)!;
+            string summary = await AccountEdit.MakeAsync(
                 connection,
                 isDryRun,
                 list =>
                 {
                     Account account = AccountEdit.Find(list, run.Typed.GetValue(name)!);
-                    AccountRights rights = Changed(account.Rights, which, isGranted);
+                    AccountRights rights = Changed(account.Rights, permissionNames, isGranted);
                     return (
                         new AccountChange.Put(list.Revision, account.Name, rights, null),
-                        $"leave {account.Name} with {Describe(rights)}"
+                        $"set permissions for {account.Name}: {Describe(rights)}"
                     );
                 },
                 cancellation
             );
-            return await AccountEdit.ReportAsync(run, isDryRun, what);
+            return await AccountEdit.ReportAsync(run, isDryRun, summary);
         });
     }
 
@@ -292,7 +292,7 @@ internal static class UserVerb
     private static Option<string?> NewPasswordFile() =>
         new("--new-password-file")
         {
-            Description = "File with the new password. Without it, the command asks",
+            Description = "Read the new password from this file instead of prompting",
             HelpName = "path",
         };
 
@@ -306,14 +306,15 @@ internal static class UserVerb
         && System.Text.Encoding.UTF8.GetByteCount(name) <= Account.NameBytesMax
             ? name
             : throw Failure.Usage(
-                $"a name has 1 to {Account.NameBytesMax} bytes of UTF-8, no colon and no line break, found '{name}'"
+                $"a user name must be 1 to {Account.NameBytesMax} bytes of UTF-8 without colons or control "
+                    + $"characters, found '{name}'"
             );
 
     private static AccountRights Changed(AccountRights rights, IEnumerable<string> permissions, bool isGranted) =>
-        permissions.Aggregate(rights, (so, permission) =>
-            so.Change(permission, isGranted)
+        permissions.Aggregate(rights, (current, permission) =>
+            current.Change(permission, isGranted)
             ?? throw Failure.Usage(
-                $"there is no permission '{permission}'; there are admin, read, write, read:TABLE, write:TABLE"
+                $"unknown permission '{permission}'; expected admin, read, write, read:TABLE or write:TABLE"
             )
         );
 
@@ -322,17 +323,17 @@ internal static class UserVerb
         string? password = run.Typed.GetValue(file) is { } path
             ? SecretText.ReadFile(path)
             : SecretText.ReadVariable(run.Terminal, "GRAFT_NEW_PASSWORD") ?? PromptTwice(run, user);
-        return password is null ? throw Failure.Usage("a new password is needed: --new-password-file FILE")
+        return password is null ? throw Failure.Usage("a new password is required: use --new-password-file FILE")
             : password.Length < PasswordLengthMin
-                ? throw Failure.Usage($"a password has at least {PasswordLengthMin} characters")
+                ? throw Failure.Usage($"the password must be at least {PasswordLengthMin} characters long")
             : Verifier.OfPassword(password);
     }
 
     private static string? PromptTwice(Invocation run, string user)
     {
-        string? first = SecretText.Prompt(run.Terminal, $"New password of {user}: ");
-        return first is null || first == SecretText.Prompt(run.Terminal, "The same again: ")
+        string? first = SecretText.Prompt(run.Terminal, $"New password for {user}: ");
+        return first is null || first == SecretText.Prompt(run.Terminal, "Retype new password: ")
             ? first
-            : throw Failure.Usage("the two passwords differ");
+            : throw Failure.Usage("the passwords do not match");
     }
 }

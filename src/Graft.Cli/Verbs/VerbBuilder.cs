@@ -20,7 +20,7 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
         });
 
     /// <summary>
-    /// Attaches a read-only action that connects to the cluster. Its connections are left to close at process exit,
+    /// Attaches a read-only action that connects to the cluster. The connections are left to close at process exit,
     /// which is faster than closing each one.
     /// </summary>
     internal GraftVerb CallingReadOnly(
@@ -28,7 +28,9 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
         Func<Invocation, Connection, CancellationToken, Task<int>> run
     ) => With(verb, (invocation, cancellation) => run(invocation, new Connection(invocation), cancellation));
 
-    /// <summary>Creates an invocation from a partial command line. It never prompts for a password.</summary>
+    /// <summary>
+    /// Creates an invocation for tab completion from a partial command line, without prompting for a password.
+    /// </summary>
     internal Invocation RunOf(ParseResult typed) => new(typed, globals, terminal with { IsInputTerminal = false });
 
     /// <summary>Returns the settings that a node started in this directory would use.</summary>

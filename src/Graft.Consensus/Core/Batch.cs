@@ -1,7 +1,7 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// A growable array that is filled, read once and cleared. It stops allocating once it is large enough.
+/// A growable array that is repeatedly filled, read once and cleared. Clearing keeps the capacity, so steady-state use allocates nothing.
 /// </summary>
 internal sealed class Batch<T>
 {

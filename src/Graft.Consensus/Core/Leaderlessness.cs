@@ -10,22 +10,21 @@ public enum Leaderlessness : byte
     Stopped,
 
     /// <summary>
-    /// The node has no cluster configuration. Bootstrap a cluster with it, or add it to an existing one.
+    /// The node has no cluster configuration. Bootstrap a new cluster, or add the node to an existing one.
     /// </summary>
     NoMembership,
 
     /// <summary>
-    /// The node cannot become leader (it is a learner, a witness or no longer a member) and has not heard from a leader
-    /// recently.
+    /// The node has not heard from a leader recently, and cannot become leader because it is a learner, a witness or no longer a member.
     /// </summary>
     CannotLead,
 
     /// <summary>
-    /// The node lost entries that it may have acknowledged, and does not campaign until it has recovered them.
+    /// The node lost entries that it may have acknowledged, and does not campaign until those entries are recovered.
     /// </summary>
     Repairing,
 
-    /// <summary>A disk write has been outstanding for at least an election timeout.</summary>
+    /// <summary>A disk write has been outstanding for at least an election timeout, or the disk has no space for committed entries.</summary>
     DiskStalled,
 
     /// <summary>
@@ -40,7 +39,7 @@ public enum Leaderlessness : byte
     WaitingForVotes,
 
     /// <summary>
-    /// The node's last campaign was rejected. <see cref="RaftStatus.LastCampaign"/> shows by whom and why.
+    /// The node's last campaign was rejected. <see cref="RaftStatus.LastCampaign"/> lists the voters and their reasons.
     /// </summary>
     CampaignRefused,
 
@@ -50,8 +49,7 @@ public enum Leaderlessness : byte
     Removed,
 
     /// <summary>
-    /// The node was recovered from a lost quorum and must write a snapshot before it becomes leader
-    /// (<see cref="RaftCore.AwaitsGap"/>).
+    /// The node was recovered from quorum loss and must write a snapshot before becoming leader (<see cref="RaftCore.AwaitsGap"/>).
     /// </summary>
     AwaitingGap,
 }

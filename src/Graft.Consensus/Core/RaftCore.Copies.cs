@@ -5,8 +5,7 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The leader last heard from at <see cref="_leaderHeardAt"/> and silent since. Null if it has replied to one of
-    /// our campaigns, or we have since been leader.
+    /// The leader that we last heard from, at <see cref="_leaderHeardAt"/>. Null if that node has since replied to one of our campaigns, or we have since been leader.
     /// </summary>
     private NodeId? _leaderHeard;
 
@@ -23,8 +22,7 @@ public sealed partial class RaftCore
                 return null;
             }
 
-            // Until this leader has committed an entry with this configuration, it doesn't know which entries the
-            // members store.
+            // This leader doesn't know which entries the members store until it has committed an entry in the current configuration.
             bool isSettled = _commit >= LogIndex.Max(leader.FirstIndex, _memberships.LatestIndex);
             LogIndex end = LogIndex.Max(leader.SentWithFewCopies, isSettled ? _commit : LogIndex.Zero);
             (DataReplicaSet incoming, DataReplicaSet outgoing) = leader.Tracker.Copies;
@@ -36,7 +34,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // Runs for each Ready, because a member may have stored more entries or been unavailable for long enough.
+    // Runs for each Ready, because a member may have stored more entries or may now count as unavailable.
     private void UpdateCopies(LeaderState leader)
     {
         if (!leader.Tracker.HasWitness)
@@ -72,8 +70,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // We campaigned because the previous leader went silent. Unless it has replied since, it has already been
-    // unavailable for an election timeout, so writes need not wait for it that long again.
+    // We campaigned because the previous leader went silent. Unless that node has replied since, it has already been unavailable for an election timeout, so a witness may stand in without a second wait.
     private void RememberSilence(LeaderState leader)
     {
         foreach (Progress member in leader.Tracker.All)

@@ -1,16 +1,13 @@
 namespace Graft.Consensus;
 
-// How long no other node can be elected (docs/internals/protocol.md, "Exclusive leadership").
+// Computes how long this node is guaranteed to be the only leader (docs/internals/protocol.md, "Exclusive leadership").
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The time until which no other node can become leader, even if this one hears nothing more. It lies in the past
-    /// if this node doesn't lead or has no such guarantee.
+    /// The time until which no other node can become leader, even if this node receives no further messages. In the past if this node is not the leader or has no such guarantee.
     /// </summary>
     /// <remarks>
-    /// A voter refuses other candidates for its election timeout after it has heard the leader (thesis §4.2.3).
-    /// That is counted from when the leader sent the message, because the reply may have been delayed. No read relies
-    /// on this time: leases are stricter, and don't survive a pause or a quiescent period.
+    /// After hearing from the leader, a voter rejects other candidates for one election timeout (thesis §4.2.3). That period is measured from when the leader sent the message, because the reply may have been delayed. No read relies on this time: leases are stricter, and don't survive a pause or a quiescent period.
     /// </remarks>
     internal Instant OnlyLeaderUntil
     {
@@ -31,17 +28,15 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether this leader has sent a TimeoutNow that can still get its target elected. Voters grant that target their
-    /// vote in spite of their promise (thesis §3.10).
+    /// Whether this leader has sent a TimeoutNow that can still get the transfer target elected. Voters grant that target their vote despite leader stickiness (thesis §3.10).
     /// </summary>
     /// <remarks>
-    /// The target campaigns only with the log that the message names, which loses once a later entry is committed.
+    /// The target campaigns only if its log ends at the index in the TimeoutNow. Such a log cannot win once a later entry is committed.
     /// </remarks>
     internal bool MayBeDeposedByTransfer => _leader is { TimeoutNowSentAt: { } last } && _commit <= last;
 
     /// <summary>
-    /// After a transfer has failed, appends the no-op whose commit makes its delayed TimeoutNow messages harmless.
-    /// Otherwise an idle leader would stay without <see cref="OnlyLeaderUntil"/> for the rest of its term.
+    /// After a failed leadership transfer, appends a no-op whose commit makes any delayed TimeoutNow harmless. Otherwise an idle leader would not regain <see cref="OnlyLeaderUntil"/> for the rest of the term.
     /// </summary>
     internal void FenceFailedTransfer(Instant now)
     {
@@ -56,7 +51,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Tells a leader the election timeout that a member has announced; null if it isn't known.</summary>
+    /// <summary>Records the election timeout that a member announced, or null if unknown. Has an effect only on the leader.</summary>
     internal void SetElectionTimeoutOf(NodeId member, TimeSpan? timeout)
     {
         if (_leader?.Tracker.Find(member) is { } progress)
@@ -65,7 +60,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // The host watches quiescent groups at the pace of this node's timeout, which is too slow for such a voter.
+    // Such a voter prevents quiescence: the host checks liveness at an interval based on this node's timeout, which is too slow for that voter.
     private static bool HasVoterWithShorterTimeout(LeaderState leader)
     {
         foreach (Progress progress in leader.Tracker.All)

@@ -4,13 +4,10 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// Bootstraps the group by appending the initial configuration to an empty log, as
-    /// <see cref="RestoredState.Founding"/> does for an empty disk. The entry is persisted like any other, and messages
-    /// that depend on it wait until it is durable.
+    /// Bootstraps the group by appending the initial configuration to an empty log, as <see cref="RestoredState.Founding"/> does for an empty disk. The entry is persisted like any other, and dependent messages wait until it is durable.
     /// </summary>
     /// <param name="membership">
-    /// The initial configuration. Must be identical on every member and in every call, so take it from an agreed source
-    /// such as another group's log.
+    /// The initial configuration. Must be identical on every member and in every call, so use an agreed source such as another group's log.
     /// </param>
     /// <param name="now">The current time.</param>
     /// <returns>
@@ -23,7 +20,7 @@ public sealed partial class RaftCore
         ArgumentNullException.ThrowIfNull(membership);
         if (membership.IncomingVoters.Length == 0 || membership.IsJoint)
         {
-            throw new ArgumentException($"A group isn't founded with {membership}.", nameof(membership));
+            throw new ArgumentException($"Cannot bootstrap a group with these members: {membership}. The initial configuration must have at least one voter and must not be joint.", nameof(membership));
         }
 
         Observe(now);
@@ -43,7 +40,7 @@ public sealed partial class RaftCore
         _memberships.Append(first, membership);
         _ownEntries.Add(new OwnEntry(_log.Last, membership));
 
-        // The entry is committed, because every possible leader of this group has it.
+        // The entry is committed, because every possible leader of this group has the same first entry.
         _commit = first;
         follower.Verified = LogIndex.Max(follower.Verified, first);
         MarkHardStateChanged();

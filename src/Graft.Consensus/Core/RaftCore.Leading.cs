@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-// The leader role: accepting proposals (thesis §3.5), committing (§3.6.2), keeping or giving up leadership (§6.2).
+// The leader role: accepting proposals (thesis §3.5), committing (§3.6.2), keeping leadership or stepping down (§6.2).
 public sealed partial class RaftCore
 {
     private Batch<OwnEntry> _ownEntries = new();
@@ -13,7 +13,7 @@ public sealed partial class RaftCore
     /// </param>
     /// <param name="now">The current time.</param>
     /// <exception cref="ArgumentException">
-    /// No entry was given, so there is no log position to return. Thrown in any role.
+    /// <paramref name="sizes"/> is empty. Thrown in any role.
     /// </exception>
     /// <exception cref="ArgumentOutOfRangeException">A size is negative. Thrown in any role.</exception>
     public Proposal Propose(ReadOnlySpan<int> sizes, Instant now)
@@ -21,12 +21,12 @@ public sealed partial class RaftCore
         // Validate before checking the role, or a caller's bug would surface only once its node became leader.
         if (sizes.IsEmpty)
         {
-            throw new ArgumentException("A proposal needs at least one entry.", nameof(sizes));
+            throw new ArgumentException("A proposal must contain at least one entry.", nameof(sizes));
         }
 
         if (sizes.ContainsAnyInRange(int.MinValue, -1))
         {
-            throw new ArgumentOutOfRangeException(nameof(sizes), "The size of an entry can't be negative.");
+            throw new ArgumentOutOfRangeException(nameof(sizes), "Entry sizes must not be negative.");
         }
 
         Observe(now);
@@ -141,7 +141,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // A leader counts itself only while its own disk answers.
+    // The leader's own contact time for the quorum check. Unless it is the only voter, the leader counts toward the quorum only while its disk writes complete.
     private Instant OwnContact =>
         _memberships.Latest.Quorum.Incoming.Voters == 1 ? _now : Instant.Earlier(_now, DiskPendingSince);
 

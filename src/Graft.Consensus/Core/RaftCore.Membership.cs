@@ -120,9 +120,7 @@ public sealed partial class RaftCore
     /// leader undoes this.
     /// </summary>
     /// <remarks>
-    /// A removed node is not sent the configuration that excludes it, so it would request votes forever. The others
-    /// reject those requests (thesis §4.2.3), but each costs them a message. A retired node still replies to vote
-    /// requests.
+    /// A removed node never receives the configuration that excludes it, and so would request votes forever. The other nodes reject those requests (thesis §4.2.3), but each request costs them a message. A retired node still replies to vote requests.
     /// </remarks>
     public void Retire(Instant now)
     {
@@ -139,8 +137,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // The member has caught up in this term and incarnation and is still responsive, so a quorum that includes it can
-    // commit.
+    // Whether the member has caught up in this term and incarnation and is still responsive, so that a quorum with this member can commit.
     private bool IsCaughtUp(Progress? progress) =>
         progress is { State: ProgressState.Replicate, CatchUp.IsDone: true }
         && _now - progress.LastContact < _options.ElectionTimeout;
@@ -153,7 +150,7 @@ public sealed partial class RaftCore
         leader.Self = leader.Tracker.Find(_self);
         if (leader.Self is { } self)
         {
-            // The leader's own progress: it has stored its durable entries and confirms all its own rounds.
+            // The leader implicitly acknowledges its own durable entries and confirms every round.
             self.TryAcknowledge(_durable, _now);
             self.Support.ConfirmedRound = leader.Rounds.Current;
         }
@@ -166,8 +163,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // Leave the joint configuration as soon as both halves have committed it, but no earlier: until then only the old
-    // half prevents a rival leader.
+    // Leave the joint configuration as soon as both halves have committed it, but no earlier: until then only the old voters prevent a second leader.
     private void OnMembershipMayBeCommitted(LeaderState leader)
     {
         if (leader.OpenMembership is not { } open || (open > _commit && !Planted.JointLeftBeforeCommit))
@@ -202,11 +198,11 @@ public sealed partial class RaftCore
             if (
                 member.Role == MemberRole.Joining
                 && (IsCaughtUp(leader.Tracker.Find(member.Id)) || Planted.PromotedUnseen)
-                && _memberships.Latest.TryChange(change.Promote(member.Id), out Membership with)
+                && _memberships.Latest.TryChange(change.Promote(member.Id), out Membership promoted)
                     == MembershipRefusal.None
             )
             {
-                (change, next) = (change.Promote(member.Id), with);
+                (change, next) = (change.Promote(member.Id), promoted);
             }
         }
 

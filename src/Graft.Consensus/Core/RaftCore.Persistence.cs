@@ -1,7 +1,6 @@
 namespace Graft.Consensus;
 
-// Persist requests, and which messages must wait for them (thesis §3.8, §10.2.1; docs/internals/protocol.md,
-// "Durability").
+// Issues persist requests, and holds back the messages that depend on them (thesis §3.8, §10.2.1; docs/internals/protocol.md, "Durability").
 public sealed partial class RaftCore
 {
     private readonly PersistQueue _persist = new();
@@ -51,12 +50,11 @@ public sealed partial class RaftCore
         {
             isAdvanced = true;
 
-            // Entries that a pending truncation will remove don't count as durable, whether or not it has been issued
-            // yet.
-            LogIndex believed = LogIndex.Min(last.Index, LogIndex.Min(ceiling, _truncateAfter ?? last.Index));
+            // Entries that a pending truncation will remove don't count as durable, whether or not the truncation has been issued yet.
+            LogIndex durableThrough = LogIndex.Min(last.Index, LogIndex.Min(ceiling, _truncateAfter ?? last.Index));
             if (Planted.LateReceiptCounts)
             {
-                believed = last.Index;
+                durableThrough = last.Index;
             }
 
             if (_install is not null && _installResetsLog)
@@ -64,7 +62,7 @@ public sealed partial class RaftCore
                 continue;
             }
 
-            _durable = LogIndex.Max(_durable, LogIndex.Min(believed, _log.Last.Index));
+            _durable = LogIndex.Max(_durable, LogIndex.Min(durableThrough, _log.Last.Index));
         }
 
         if (isAdvanced)
@@ -76,8 +74,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Reports that a log write or fsync failed, so durability can no longer be trusted. The core sends a final message
-    /// to hand over leadership, then stops permanently.
+    /// Reports that a log write or fsync failed, so durability can no longer be trusted. A leader sends one final message to transfer leadership. The core then stops permanently.
     /// </summary>
     public void StorageFailed(Instant now)
     {
@@ -87,8 +84,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        // The Leaving flag makes the best follower campaign immediately. Without it, followers that still consider us
-        // leader would reject each other for an election timeout.
+        // isLeaving makes the best follower campaign immediately, even with a shorter log. Without this transfer, followers that still consider us leader would reject each other for an election timeout.
         if (_leader is { } leader)
         {
             NodeId? successor = BestSuccessor(leader);
@@ -152,8 +148,7 @@ public sealed partial class RaftCore
         _hardStateIn = _persist.NextSequence;
     }
 
-    // The kind is set only once. It is persisted in the same request as the first entries, and no message depends on it
-    // alone.
+    // The log kind is set only once, and is persisted in the same request as the first entries. No message depends on the kind alone.
     private void DecideLogKind(LogKind kind)
     {
         if (_logKind == LogKind.Undecided)
@@ -164,10 +159,10 @@ public sealed partial class RaftCore
         }
     }
 
-    private Message Draft(MessageKind kind, in Message answered) =>
-        Draft(kind, answered.From, answered.FromIncarnation) with
+    private Message Draft(MessageKind kind, in Message request) =>
+        Draft(kind, request.From, request.FromIncarnation) with
         {
-            Round = Confirmable(answered.Round),
+            Round = Confirmable(request.Round),
         };
 
     private Message Draft(MessageKind kind, NodeId to, Incarnation toIncarnation) =>
@@ -182,21 +177,19 @@ public sealed partial class RaftCore
             Term = _term,
         };
 
-    // Every message implies that we are in its term, so it is held until term and vote are durable. One rule for all
-    // messages is safer than a list of the kinds that need it.
+    // Every message implies that we are in the message's term, so all messages wait until the term and vote are durable. A single rule is safer than a list of exceptions.
     private void Send(in Message message) => SendAfter(_hardStateIn, message);
 
-    private void SendAfter(ulong behind, in Message message)
+    private void SendAfter(ulong persistSequence, in Message message)
     {
         if (message.Term == Term.Zero)
         {
-            // This node lost its term with its log, or never had one. Every node rejects a message with term 0, and the
-            // peer will retry.
+            // The term was lost with the log, or this node never had one. Every node rejects a message with term 0, and the peer will retry.
             return;
         }
 
         if (
-            behind <= _persist.CompletedThrough
+            persistSequence <= _persist.CompletedThrough
             || (Planted.VoteLeavesBeforeDurable && message.Kind == MessageKind.RequestVoteReply)
         )
         {
@@ -204,7 +197,7 @@ public sealed partial class RaftCore
         }
         else if (_heldMessages.Count < HeldMessagesMax)
         {
-            _heldMessages.Add((behind, message));
+            _heldMessages.Add((persistSequence, message));
         }
     }
 
@@ -213,8 +206,8 @@ public sealed partial class RaftCore
         int kept = 0;
         for (int i = 0; i < _heldMessages.Count; i++)
         {
-            (ulong behind, Message message) = _heldMessages[i];
-            if (behind <= _persist.CompletedThrough)
+            (ulong persistSequence, Message message) = _heldMessages[i];
+            if (persistSequence <= _persist.CompletedThrough)
             {
                 _outbox.Add(message);
             }
@@ -229,7 +222,7 @@ public sealed partial class RaftCore
 
     // Drops the unsent vote requests of a finished campaign.
     private void DropCampaignMessages() =>
-        _heldMessages.RemoveAll(promise => promise.Message.Kind is MessageKind.PreVote or MessageKind.RequestVote);
+        _heldMessages.RemoveAll(held => held.Message.Kind is MessageKind.PreVote or MessageKind.RequestVote);
 
     private void IssuePersistOrder(Ready ready)
     {

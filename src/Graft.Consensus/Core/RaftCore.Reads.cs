@@ -113,7 +113,7 @@ public sealed partial class RaftCore
 
         if (!m.IsGranted && m.Reason != MessageReason.Overloaded)
         {
-            // The sender is no longer leader. The reads are retried once the next leader is known.
+            // The sender has lost leadership. The reads are retried once the next leader is known.
             return StepOutcome.Accepted;
         }
 
@@ -250,8 +250,7 @@ public sealed partial class RaftCore
     /// Shortens leases because another node has a shorter election timeout, and so may help elect a new leader sooner.
     /// </summary>
     /// <param name="least">
-    /// The shortest election timeout of all voters; this node's own is used if it is shorter. Zero disables leases, for
-    /// when the clock is unreliable.
+    /// The shortest election timeout of all voters. This node's own timeout is used if shorter. Pass zero to disable leases when the clock is unreliable.
     /// </param>
     public void LimitLease(TimeSpan least) =>
         _shortestTimeout = least < _options.ElectionTimeout ? least : _options.ElectionTimeout;
@@ -340,14 +339,14 @@ public sealed partial class RaftCore
 
     private void Confirm(in ReadIndexRequest read, ReadLevel level)
     {
-        if (read.Asker is not { } asker)
+        if (read.Asker is not { } requester)
         {
             _readResults.Add(new ReadResult(read.Id, ReadOutcome.Confirmed, read.Index, level));
             return;
         }
 
         Send(
-            Draft(MessageKind.ReadIndexReply, asker, read.AskerIncarnation) with
+            Draft(MessageKind.ReadIndexReply, requester, read.AskerIncarnation) with
             {
                 Flags = MessageFlags.Granted | (level == ReadLevel.Lease ? MessageFlags.Lease : MessageFlags.None),
                 Last = read.Index,
@@ -374,10 +373,10 @@ public sealed partial class RaftCore
         for (int i = 0; i < _pendingReads.Count; i++)
         {
             ReadIndexRequest read = _pendingReads[i];
-            if (read.Asker is { } asker)
+            if (read.Asker is { } requester)
             {
                 Send(
-                    Draft(MessageKind.ReadIndexReply, asker, read.AskerIncarnation) with
+                    Draft(MessageKind.ReadIndexReply, requester, read.AskerIncarnation) with
                     {
                         Reason = MessageReason.NotLeader,
                         Sequence = read.Id.Value,
@@ -404,14 +403,14 @@ public sealed partial class RaftCore
 
         _earliestReadDeadline = Instant.Never;
         int kept = 0;
-        int unplaced = 0;
+        int undispatched = 0;
         for (int i = 0; i < _pendingReads.Count; i++)
         {
             ReadIndexRequest read = _pendingReads[i];
             if (_now < read.Deadline || Planted.ReadsNeverExpire)
             {
                 _earliestReadDeadline = Instant.Earlier(_earliestReadDeadline, read.Deadline);
-                unplaced += read.Stamp == 0 ? 1 : 0;
+                undispatched += read.Stamp == 0 ? 1 : 0;
                 _pendingReads[kept++] = read;
             }
             else if (read.Asker is null)
@@ -421,7 +420,7 @@ public sealed partial class RaftCore
         }
 
         _pendingReads.RemoveRange(kept, _pendingReads.Count - kept);
-        _undispatchedReads = unplaced;
+        _undispatchedReads = undispatched;
         _retryReadsAt = kept == 0 ? Instant.Never : _retryReadsAt;
     }
 

@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-// Turns the effects of the inputs into work for the host.
+// Collects the effects of the inputs into a Ready, the work that the host must do.
 public sealed partial class RaftCore
 {
     private readonly Ready _ready = new();
@@ -106,8 +106,7 @@ public sealed partial class RaftCore
         _abandoned = null;
         if (_isReceivingNew && _receiving is { } receiving && _persist.CompletedThrough >= _logKindIn)
         {
-            // Snapshots are stored separately from the log, so wait until the log kind is durable. If a crash left the
-            // snapshot but not the kind, we couldn't tell whether the snapshot contains state.
+            // Snapshots are stored separately from the log, so wait until the log kind is durable. If a crash left the snapshot but not the kind, we couldn't determine whether the snapshot contains state.
             _isReceivingNew = false;
             ready.SnapshotToReceive = receiving.Snapshot;
             ready.SnapshotFrom = receiving.From;

@@ -1,11 +1,10 @@
 namespace Graft.Consensus;
 
-// Repair of a node that lost its term and vote along with its log (docs/internals/protocol.md, "Repair after rot").
+// Repair of a node whose term and vote were lost with its log (docs/internals/protocol.md, "Repair after rot").
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// Cancels the repair requested by <see cref="RestoredState.Lost"/>. The host has found that the group was created
-    /// after the loss, so its log cannot have lost anything.
+    /// Cancels the repair requested by <see cref="RestoredState.Lost"/>. Call this when the group turns out to have been created after the loss, and so cannot have lost any entries.
     /// </summary>
     public void DisproveLoss(Instant now)
     {
@@ -14,8 +13,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the term and vote were lost with the log. The node counts towards no commit and confirms no read until
-    /// enough other voters have reported their terms.
+    /// Whether the term and vote were lost with the log. The node counts toward no commit and confirms no read until enough other voters have reported their terms.
     /// </summary>
     private bool IsTermUnknown => _repair is { IsTermUnknown: true } && !Planted.UnknownTermCounts;
 
@@ -23,7 +21,7 @@ public sealed partial class RaftCore
     // a commit for a leader that our forgotten vote helped to replace.
     private LogIndex Acknowledgeable(LogIndex match) => IsTermUnknown ? LogIndex.Min(match, _commit) : match;
 
-    // Round 0 confirms neither reads nor leases.
+    // While the term is unknown, reply with round 0, which confirms neither reads nor leases.
     private ulong Confirmable(ulong round) => IsTermUnknown ? 0 : round;
 
     // Runs on each heartbeat, because the repair can't complete without a leader to supply the log.
@@ -38,8 +36,7 @@ public sealed partial class RaftCore
         TryEndRepair();
         if (IsTermUnknown && follower.Leader is { } leader)
         {
-            // A leader resends a lost append once a later round is confirmed, but we confirm none. This reply prompts
-            // it to continue.
+            // A leader resends a lost append once a later round is confirmed, but we confirm no rounds. This reply prompts the leader to continue.
             Send(
                 Draft(MessageKind.AppendEntriesReply, leader, follower.LeaderIncarnation) with
                 {
@@ -50,11 +47,10 @@ public sealed partial class RaftCore
         }
     }
 
-    // Uses pre-votes, which change no state on either side. A rejection carries the voter's term, and a grant implies
-    // that its term is no higher than ours.
+    // Queries the other voters' terms with pre-votes, which change no state on either side. A rejection carries the voter's term, and a grant implies that the voter's term is not higher than ours.
     private void RequestTerms(Repair repair)
     {
-        ulong question = ++_campaigns;
+        ulong sequence = ++_campaigns;
         foreach (Member member in _memberships.Latest.Members)
         {
             if (member.Id != _self && member.IsVoter && !repair.HasHeardTerm(member.Id))
@@ -64,14 +60,14 @@ public sealed partial class RaftCore
                     {
                         Term = _term.Next,
                         Entry = _log.Last,
-                        Sequence = question,
+                        Sequence = sequence,
                     }
                 );
             }
         }
     }
 
-    // We have already adopted any higher term, as from any reply. Ignore a voter that doesn't know its own term.
+    // Dispatch has already adopted any higher term, as for any reply. Ignore a voter that doesn't know its own term.
     private StepOutcome HandleTermReply(Repair repair, in Message m)
     {
         if (m.Reason == MessageReason.Repairing || m.ToIncarnation != _options.Incarnation)

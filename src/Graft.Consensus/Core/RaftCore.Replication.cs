@@ -4,8 +4,7 @@ namespace Graft.Consensus;
 // (snapshots for compacted entries).
 public sealed partial class RaftCore
 {
-    // The next append sequence number, never reused within an incarnation. The host may report an append from an
-    // earlier leadership of ours at any time, and that must not be mistaken for a current one.
+    // The next append sequence number, never reused within an incarnation. The host may still report an append from an earlier term in which we were leader, and that append must not be mistaken for a current one.
     private ulong _nextAppend = 1;
 
     /// <summary>Sends a member its missing entries, within its flow control window.</summary>
@@ -103,8 +102,7 @@ public sealed partial class RaftCore
         progress.Next = last.Next;
     }
 
-    // An append covers one term, contains at most one configuration (as its last entry), and respects the entry and
-    // byte limits.
+    // Returns the last index of the next append. An append covers one term, contains at most one configuration (as the last entry), and respects the entry and byte limits.
     private LogIndex EndOfRange(
         LeaderState leader,
         Progress progress,
@@ -122,11 +120,11 @@ public sealed partial class RaftCore
         }
 
         LogIndex first = previous.Next;
-        ulong room =
+        ulong windowFree =
             (ulong)_options.WindowEntriesMax
             - Math.Min((ulong)_options.WindowEntriesMax - 1, previous - progress.Match);
-        ulong most = Math.Min(room, (ulong)_options.MessageEntriesMax);
-        LogIndex last = LogIndex.Min(LogIndex.Min(_log.RunAt(first).Last, end), previous + most);
+        ulong maxEntries = Math.Min(windowFree, (ulong)_options.MessageEntriesMax);
+        LogIndex last = LogIndex.Min(LogIndex.Min(_log.RunAt(first).Last, end), previous + maxEntries);
         if (leader.Sizes.Knows(first))
         {
             long limit = Math.Min(_options.MessageBytesMax, progress.Inflights.BytesFree);
@@ -158,15 +156,14 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Reports the part of an append that the host sent after clipping it (<see cref="Message.HostClips"/>), or that it
-    /// could not be sent.
+    /// Reports how much of an append the host sent after clipping the range to the byte limit (<see cref="Message.HostClips"/>), or that nothing could be sent.
     /// </summary>
     /// <param name="to">The recipient.</param>
     /// <param name="sequence">The append's sequence number.</param>
     /// <param name="last">The last index sent, or the index before the range if nothing was sent.</param>
     /// <param name="bytes">The encoded size of the entries sent.</param>
     /// <param name="now">The current time.</param>
-    /// <remarks>A late report for an append that is no longer awaited is ignored.</remarks>
+    /// <remarks>A late report is ignored if the leader has stopped waiting for that append.</remarks>
     /// <exception cref="ArgumentOutOfRangeException">
     /// The last index is outside the requested range, or the size is negative.
     /// </exception>
@@ -199,7 +196,7 @@ public sealed partial class RaftCore
 
         if (last > progress.Awaited.Previous)
         {
-            // Entries that the member has acknowledged in the meantime, whatever their source, are no longer in flight.
+            // The member may have acknowledged some of these entries in the meantime. Those are no longer in flight.
             progress.Inflights.ClipNewest(last, bytes);
             progress.Inflights.FreeThrough(progress.Match);
             progress.Next = LogIndex.Max(last, progress.Match).Next;
@@ -233,8 +230,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // Finds the progress of a reply's sender and records the contact, if the sender is a member in its current
-    // incarnation.
+    // Looks up the progress of a reply's sender and records the contact. Rejects replies from non-members and from earlier incarnations.
     private StepOutcome AcceptReply(in Message m, out LeaderState? leader, out Progress? progress)
     {
         progress = null;
@@ -266,10 +262,10 @@ public sealed partial class RaftCore
 
     private StepOutcome HandleAppendEntriesReply(in Message m)
     {
-        StepOutcome heard = AcceptReply(m, out LeaderState? leader, out Progress? progress);
-        if (heard != StepOutcome.Accepted || m.Reason is MessageReason.OtherIncarnation or MessageReason.TermBehind)
+        StepOutcome outcome = AcceptReply(m, out LeaderState? leader, out Progress? progress);
+        if (outcome != StepOutcome.Accepted || m.Reason is MessageReason.OtherIncarnation or MessageReason.TermBehind)
         {
-            return heard;
+            return outcome;
         }
 
         if (m.IsGranted ? m.Last > _log.Last.Index : m.Sequence >= _nextAppend)
@@ -294,10 +290,10 @@ public sealed partial class RaftCore
             return progress.State == ProgressState.Suspect ? StepOutcome.LostAcknowledged : StepOutcome.Stale;
         }
 
-        bool isNews = progress.TryAcknowledge(match, _now);
+        bool isAdvanced = progress.TryAcknowledge(match, _now);
         switch (progress.State)
         {
-            case ProgressState.Probe when isNews || match == progress.Match:
+            case ProgressState.Probe when isAdvanced || match == progress.Match:
                 progress.BecomeReplicate(_nextAppend, _now);
                 break;
 
@@ -314,7 +310,7 @@ public sealed partial class RaftCore
         }
 
         UpdatePace(leader, progress);
-        if (isNews)
+        if (isAdvanced)
         {
             AdvanceCommit(leader);
         }
@@ -349,26 +345,26 @@ public sealed partial class RaftCore
         }
 
         // Ignore stale rejections. One that was overtaken by an acknowledgement would undo progress.
-        LogIndex refused = m.Last;
+        LogIndex rejectedIndex = m.Last;
         bool isCurrent = progress.State switch
         {
-            ProgressState.Probe => refused == progress.Next.Previous && m.Sequence >= progress.AcceptsRefusalsFrom,
-            ProgressState.Replicate => refused >= progress.Match && m.Sequence >= progress.AcceptsRefusalsFrom,
+            ProgressState.Probe => rejectedIndex == progress.Next.Previous && m.Sequence >= progress.AcceptsRefusalsFrom,
+            ProgressState.Replicate => rejectedIndex >= progress.Match && m.Sequence >= progress.AcceptsRefusalsFrom,
             _ => false,
         };
-        if (!isCurrent || refused == LogIndex.Zero)
+        if (!isCurrent || rejectedIndex == LogIndex.Zero)
         {
             return StepOutcome.Stale;
         }
 
-        if (progress.State == ProgressState.Probe && refused <= progress.Match)
+        if (progress.State == ProgressState.Probe && rejectedIndex <= progress.Match)
         {
             progress.BecomeSuspect(_now);
             return StepOutcome.LostAcknowledged;
         }
 
         progress.LimitHeld(m.Hint.Index);
-        LogIndex next = NextAfterRefusal(refused, m.Hint);
+        LogIndex next = NextAfterRefusal(rejectedIndex, m.Hint);
         progress.BecomeProbe(_nextAppend, _now);
         progress.Next = LogIndex.Max(progress.Match.Next, next);
         return StepOutcome.Accepted;
@@ -388,28 +384,28 @@ public sealed partial class RaftCore
 
     // Finds our last entry that the follower may also have: at or below its hint, and of no later term. Always steps
     // back at least one entry, so that probing terminates. A result below our base leads to a snapshot.
-    private LogIndex NextAfterRefusal(LogIndex refused, EntryId hint)
+    private LogIndex NextAfterRefusal(LogIndex rejectedIndex, EntryId hint)
     {
         if (Planted.RepairStuck)
         {
-            return refused.Next;
+            return rejectedIndex.Next;
         }
 
-        if (hint.Index < _log.Base.Index || refused <= _log.Base.Index)
+        if (hint.Index < _log.Base.Index || rejectedIndex <= _log.Base.Index)
         {
-            return LogIndex.Min(hint.Index.Next, refused);
+            return LogIndex.Min(hint.Index.Next, rejectedIndex);
         }
 
         EntryId agreed = _log.LastAtOrBelow(hint.Index, hint.Term);
-        return LogIndex.Min(agreed.Index.Next, refused);
+        return LogIndex.Min(agreed.Index.Next, rejectedIndex);
     }
 
     private StepOutcome HandleHeartbeatReply(in Message m)
     {
-        StepOutcome heard = AcceptReply(m, out LeaderState? leader, out Progress? progress);
-        if (heard != StepOutcome.Accepted || m.Reason != MessageReason.None)
+        StepOutcome outcome = AcceptReply(m, out LeaderState? leader, out Progress? progress);
+        if (outcome != StepOutcome.Accepted || m.Reason != MessageReason.None)
         {
-            return heard;
+            return outcome;
         }
 
         ConfirmRound(leader!, progress!, m.Round);
@@ -456,8 +452,8 @@ public sealed partial class RaftCore
                 continue;
             }
 
-            bool owes = progress.Inflights.Count > 0 || progress.AwaitsHostFor != 0;
-            if (progress.State == ProgressState.Replicate && owes && !Planted.NoWatchdog)
+            bool hasOutstanding = progress.Inflights.Count > 0 || progress.AwaitsHostFor != 0;
+            if (progress.State == ProgressState.Replicate && hasOutstanding && !Planted.NoWatchdog)
             {
                 progress.BecomeProbe(_nextAppend, _now);
             }

@@ -1,27 +1,23 @@
 namespace Graft.Consensus;
 
-// Quiescence: idle groups stop exchanging heartbeats. Not in the thesis. It is modelled on CockroachDB's quiescence and
-// TiKV's hibernation, whose known problems shaped the rules in docs/internals/protocol.md, "Rest".
+// Quiescence: idle groups stop exchanging heartbeats. This is not in the thesis. The design follows CockroachDB's quiescence and TiKV's hibernation, whose known problems shaped the rules in docs/internals/protocol.md, "Quiescence (rest)".
 public sealed partial class RaftCore
 {
     private bool _isResting;
 
     /// <summary>
-    /// Whether the group is quiesced: it neither sends nor expects heartbeats. The host reports peer liveness with
-    /// <see cref="Vouch"/>, and calls <see cref="Wake"/> when it no longer can. Any input for the group also wakes it.
+    /// Whether the group is quiesced, meaning that heartbeats are neither sent nor expected. The host reports peer liveness with <see cref="Vouch"/>, and calls <see cref="Wake"/> when a peer goes silent. Any input for the group also ends quiescence.
     /// </summary>
     public bool IsResting => _isResting;
 
-    /// <summary>Reports that a peer is alive. Any message from the peer counts, for whichever group.</summary>
+    /// <summary>Reports that a peer is alive. Any message from the peer counts, including messages for other groups.</summary>
     /// <param name="node">The peer.</param>
     /// <param name="heardAt">
-    /// When the message arrived, by this node's clock. It must come from the incarnation that the peer had when this
-    /// core quiesced.
+    /// When the message arrived, by this node's clock. The message must come from the incarnation that the peer had when this core quiesced.
     /// </param>
     /// <param name="now">The current time.</param>
     /// <remarks>
-    /// Has an effect only while this core is quiesced. Safety does not depend on it: it postpones a follower's election
-    /// timeout and a leader's quorum check, but confirms neither a round nor a lease.
+    /// Has an effect only while this core is quiesced. Safety does not depend on this call, which postpones a follower's election timeout and a leader's quorum check but confirms neither a round nor a lease.
     /// </remarks>
     public void Vouch(NodeId node, Instant heardAt, Instant now)
     {
@@ -101,8 +97,7 @@ public sealed partial class RaftCore
         }
         else if (!isAnswered && _follower is { Leader: { } known } follower)
         {
-            // Wake the leader. Otherwise it would stay silent until we campaigned, and we might even win with the vote
-            // of the node that woke us.
+            // Wake the leader, which would otherwise stay silent until we campaigned. We might even win that election with the vote of the node that woke us.
             SendState(known, follower);
         }
     }
@@ -191,8 +186,7 @@ public sealed partial class RaftCore
         return true;
     }
 
-    // The grace period after a pause keeps a leader without a quorum in office. Quiescing then would make that
-    // permanent.
+    // During the grace period after a pause, a node without a quorum remains leader. If the group quiesced then, the node would never step down.
     private bool HasQuorumContact(LeaderState leader) =>
         _now - leader.Tracker.QuorumContact() < _options.ElectionTimeout || Planted.RestsWithoutQuorum;
 
@@ -216,8 +210,7 @@ public sealed partial class RaftCore
         && _heldMessages.Count == 0
         && _durable == _log.Last.Index;
 
-    // A follower rests when it has all that its leader has, knows that it is committed, and has applied it: at rest it
-    // couldn't say so any more. A halted follower rests too, and wakes the leader when it resumes.
+    // A follower quiesces only when it has stored the leader's whole log, knows the log to be committed, and has applied every entry, because a quiesced follower reports no further progress. A follower with a halted state machine also quiesces, and wakes the leader on resuming.
     private bool MayQuiesce(in Message heartbeat, FollowerState follower) =>
         heartbeat.Commit == _log.Last.Index
         && _commit == _log.Last.Index

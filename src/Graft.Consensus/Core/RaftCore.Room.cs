@@ -1,7 +1,6 @@
 namespace Graft.Consensus;
 
-// Handling of a full disk: rejected entries wait in memory, while terms, votes and configurations proceed without them
-// (docs/internals/protocol.md, "A full disk").
+// Handles a full disk: entries that the disk rejected wait in memory, while terms, votes and configurations proceed without them (docs/internals/protocol.md, "A full disk").
 public sealed partial class RaftCore
 {
     private static readonly LogIndex NoLimit = new(ulong.MaxValue);
@@ -16,27 +15,23 @@ public sealed partial class RaftCore
     /// <summary>The highest index included in a persist request so far.</summary>
     public LogIndex OrderedIndex => _submitted;
 
-    // Since when we have been waiting for the disk, either to complete a write or to have free space.
+    // When we started waiting for the disk, either for a write to complete or for free space. Never if we aren't waiting.
     private Instant DiskPendingSince =>
         _full is { } full && full.Stored < _log.Last.Index
             ? Instant.Earlier(full.Since, _persist.OldestAt)
             : _persist.OldestAt;
 
-    // The last entry that counts in elections. Uncommitted entries that the disk rejected were never acknowledged, so
-    // no node relies on them. If they counted, a node that can't store them would reject every candidate that lacks
-    // them, yet couldn't become leader itself.
+    // The last entry that counts in elections. Uncommitted entries that the disk rejected were never acknowledged, so no node relies on them. If they counted, a node with a full disk would reject every candidate that lacks them, yet couldn't become leader itself.
     private EntryId LastInElections =>
         _full is null || _leader is not null || Planted.RefusedEntriesCount
             ? _log.Last
             : EntryAt(LogIndex.Max(_durable, _commit));
 
-    // Other members have these entries and can become leader instead.
+    // Whether the disk is too full to store all committed entries. Other members have those entries and can become leader instead.
     private bool LacksSpaceForCommitted => _full is not null && _durable < _commit;
 
     /// <summary>
-    /// Reports that the outstanding persist requests failed because the disk is full. Everything in them except entries
-    /// is requested again immediately. Their entries stay in the log and are requested again as far as
-    /// <see cref="LimitStoring"/> allows.
+    /// Reports that the outstanding persist requests failed because the disk is full. All of their changes except entries are requested again immediately. The entries stay in the in-memory log and are requested again as far as <see cref="LimitStoring"/> allows.
     /// </summary>
     /// <remarks>
     /// Call only when no request is in progress: each must have completed or been rejected, and none may have been
@@ -68,7 +63,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Limits which entries are included in persist requests while the disk is full.</summary>
-    /// <param name="through">The last entry that there is space for, or null to try all.</param>
+    /// <param name="through">The last entry that fits on the disk, or null for no limit.</param>
     /// <param name="now">The current time.</param>
     public void LimitStoring(LogIndex? through, Instant now)
     {

@@ -1,32 +1,31 @@
 namespace Graft.Consensus;
 
-// Tracks the apply progress of the state machines. The thesis assumes that they keep up with the log, but ours may take
-// seconds for a few entries (docs/internals/protocol.md, "States").
+// Tracks the apply progress of the state machines. The thesis assumes that they keep up with the log, but ours may take seconds for a few entries (docs/internals/protocol.md, "Slow and halted states").
 public sealed partial class RaftCore
 {
     // A host that reports no progress is assumed to have applied everything.
     private LogIndex _applied = NoLimit;
 
-    // After a start, the speed of this state machine is not yet known.
+    // After a start, the speed of this state machine is unknown, so assume that it is slow until it has caught up.
     private readonly StateLag _stateLag = new(isSuspect: true);
     private bool _hasGivenWay;
 
     /// <summary>Whether the host's state machine has stopped applying entries (<see cref="SetHalted"/>).</summary>
     internal bool IsHalted { get; private set; }
 
-    /// <summary>Whether this node leads and could hand over now to a voter whose state machine is running.</summary>
+    /// <summary>Whether this node is the leader and could transfer leadership now to a voter whose state machine is running.</summary>
     internal bool HasRunningSuccessor => _leader is { } leader && BestRunningSuccessor(leader) is not null;
 
-    // Released versions close the connection on an unknown flag, but ignore this one in a reply.
+    // Replies reuse the Transfer flag to mean "halted". Released versions close the connection on an unknown flag, but ignore Transfer in a reply.
     private MessageFlags HaltedFlag => IsHalted ? MessageFlags.Transfer : MessageFlags.None;
 
     // The value reported to the leader: the first committed entry that is not yet applied, or zero.
     private LogIndex Unapplied => _applied < _commit ? _applied.Next : LogIndex.Zero;
 
-    /// <summary>Says up to where the host's state machine has applied the log.</summary>
-    /// <param name="applied">The last entry.</param>
-    /// <param name="now">The present.</param>
-    internal void FollowState(LogIndex applied, Instant now)
+    /// <summary>Reports the apply progress of the host's state machine.</summary>
+    /// <param name="applied">The index of the last applied entry.</param>
+    /// <param name="now">The current time.</param>
+    internal void ReportApplied(LogIndex applied, Instant now)
     {
         Observe(now);
         _applied = applied;
@@ -45,16 +44,16 @@ public sealed partial class RaftCore
         IsHalted = isHalted;
         if (!_isStopped && _follower is { Leader: { } leader } follower)
         {
-            // Don't wait for the next heartbeat: a resting group has none.
+            // Don't wait for the next heartbeat, because a quiesced group has none.
             WakeUp(isAnswered: true);
             SendState(leader, follower);
         }
     }
 
-    /// <summary>Whether this node leads and the member last reported that its state machine has halted.</summary>
+    /// <summary>Whether this node is the leader and the member last reported a halted state machine.</summary>
     internal bool IsMemberHalted(NodeId member) => _leader?.Tracker.Find(member) is { StateLag.IsHalted: true };
 
-    // Repeated until the leader answers: a quiescent leader counts on this follower's promise until it gets one.
+    // Notifies the leader that this follower is awake. Repeated until the leader responds, because until then a quiesced leader relies on this follower's promise not to vote for another node.
     private void SendState(NodeId leader, FollowerState follower)
     {
         follower.RepeatWakeUpAt = _now + _options.Heartbeat;
@@ -68,8 +67,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether a transfer to the voter (or, if null, to the best successor) would be rejected because its state machine
-    /// lags and callers would have to wait for it.
+    /// Whether a leadership transfer to the voter (or, if null, to the best successor) would be rejected because that node's state machine lags so much that clients would have to wait.
     /// </summary>
     internal bool IsStateFarBehind(NodeId? voter) =>
         _leader is { } leader
@@ -78,8 +76,7 @@ public sealed partial class RaftCore
         && !IsUnreachable(progress)
         && IsFarBehind(progress);
 
-    // Everybody would have to wait for a state that is far behind or halted. Every second time such a node stands all
-    // the same: it may be the only one that can win.
+    // A leader whose state machine is halted or far behind would make all clients wait. Such a node skips only every second campaign, because it may be the only node that can win.
     private bool SkipsCampaign()
     {
         bool isPoorLeader = IsHalted || _stateLag.IsFar(_now, _options.ElectionTimeout);
@@ -103,7 +100,7 @@ public sealed partial class RaftCore
     // Nodes of earlier versions don't report apply progress, and are assumed to have applied everything.
     private void RecordApplied(Progress progress, in Message reply)
     {
-        // A halted member's lag is not tracked: waiting won't reduce it.
+        // A halted member's lag is not tracked, because the lag won't shrink over time.
         progress.StateLag.IsHalted = reply.IsTransfer;
         LogIndex applied = reply.Commit == LogIndex.Zero || reply.IsTransfer ? NoLimit : reply.Commit.Previous;
         progress.StateLag.Update(applied, LogIndex.Min(_commit, progress.Match), _now, _options.ElectionTimeout);

@@ -21,12 +21,12 @@ public sealed partial class RaftCore
         TransferLeadership(target, timeout, isLeaving: false, now);
 
     /// <inheritdoc cref="TransferLeadership(NodeId?, TimeSpan, Instant)"/>
-    /// <param name="target">As there.</param>
-    /// <param name="timeout">As there.</param>
+    /// <param name="target">A voter that stores payloads, or null to choose the most up-to-date one.</param>
+    /// <param name="timeout">The time after which an unfinished transfer is abandoned.</param>
     /// <param name="isLeaving">
-    /// Whether this node can't go on leading, so that one whose state is far behind or halted is better than none.
+    /// Whether this node cannot remain leader. If true, a successor whose state machine is halted or far behind is acceptable.
     /// </param>
-    /// <param name="now">As there.</param>
+    /// <param name="now">The current time.</param>
     internal TransferRefusal TransferLeadership(NodeId? target, TimeSpan timeout, bool isLeaving, Instant now)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
@@ -67,12 +67,12 @@ public sealed partial class RaftCore
             return TransferRefusal.NobodyEligible;
         }
 
-        TimeSpan most = _options.ElectionTimeout * 2;
-        BeginTransfer(leader, successor, timeout < most ? timeout : most, isForStalledDisk: false);
+        TimeSpan maxTimeout = _options.ElectionTimeout * 2;
+        BeginTransfer(leader, successor, timeout < maxTimeout ? timeout : maxTimeout, isForStalledDisk: false);
         return TransferRefusal.None;
     }
 
-    /// <summary>Whether this node leads and a transfer of its leadership is in progress.</summary>
+    /// <summary>Whether this node is the leader and a leadership transfer is in progress.</summary>
     internal bool IsTransferring => _leader?.Transfer is not null;
 
     /// <summary>The voter that a transfer without a target would choose; null if there is none.</summary>
@@ -88,8 +88,7 @@ public sealed partial class RaftCore
         AdvanceTransfer(leader);
     }
 
-    // Sends TimeoutNow once the target's log matches ours, which it will because writes are blocked. Resending with
-    // each heartbeat means that a lost message costs one heartbeat interval, not an outage.
+    // Sends TimeoutNow once the target's log matches ours. The target will catch up, because writes are blocked. TimeoutNow is resent with each heartbeat, so a lost message costs one heartbeat interval, not an outage.
     private void AdvanceTransfer(LeaderState leader, bool onlyIfReady = false)
     {
         if (leader.Transfer is not { } transfer || (onlyIfReady && transfer.IsSent))
@@ -106,8 +105,7 @@ public sealed partial class RaftCore
 
     private void SendTimeoutNow(LeaderState leader, NodeId target, bool isLeaving = false)
     {
-        // TimeoutNow lets voters ignore leader stickiness, so revoke our lease first. It stays revoked for the rest of
-        // the term, because the message may arrive arbitrarily late.
+        // TimeoutNow lets voters ignore leader stickiness, so revoke our lease first. The lease stays revoked for the rest of the term, because the message may arrive arbitrarily late.
         leader.IsLeaseRevoked = !Planted.TransferKeepsLease;
         leader.TimeoutNowSentAt = _log.Last.Index;
         Progress progress = leader.Tracker.Find(target)!;
@@ -122,9 +120,7 @@ public sealed partial class RaftCore
 
     private StepOutcome HandleTimeoutNow(in Message m, FollowerState follower)
     {
-        // The leader sends TimeoutNow when our log matches its own. A mismatch means that the message is stale and the
-        // leader has resumed, so a campaign would needlessly depose it. That doesn't apply to a leader that has stepped
-        // down.
+        // The leader sends TimeoutNow when both logs match. A mismatch means that the message is stale and the leader has resumed, so a campaign would cause a needless leader change. That doesn't apply if the leader has stepped down (IsTransfer).
         if (!MayCampaign || (_log.Last.Index != m.Last && !m.IsTransfer))
         {
             return StepOutcome.Stale;
@@ -152,8 +148,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // A leader with a stalled disk commits only on the followers' disks, if at all, and serves clients poorly. Its
-    // heartbeats continue, so no other node would notice.
+    // A leader with a stalled disk commits only on the followers' disks, if at all, and serves clients poorly. Heartbeats continue, so no other node would notice and the leader must start the transfer itself.
     private void CheckDisk(LeaderState leader)
     {
         bool isFree = leader.Transfer is null && _transferResult is null;
@@ -164,8 +159,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The voter with payloads that answers and is furthest, if possible with a state that isn't halted or far behind;
-    /// the lowest id among equals.
+    /// Returns the responsive, non-witness voter with the highest match index, preferring voters whose state machine is neither halted nor far behind. Ties go to the lowest ID.
     /// </summary>
     private NodeId? BestSuccessor(LeaderState leader)
     {

@@ -1,20 +1,14 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// The Raft protocol for one group on one node. It consumes inputs and produces a <see cref="Ready"/>.
+/// The Raft protocol for one group on one node: consumes inputs and produces a <see cref="Ready"/>.
 /// </summary>
 /// <remarks>
 /// <para>
-/// The core is deterministic: the same inputs in the same order produce the same outputs. Time is passed as an
-/// argument, and randomness comes from a seed. It handles indexes and terms, never payloads. It never blocks and is not
-/// thread-safe; a host that serializes its calls needs no lock. Time must be monotonic: passing an earlier time than
-/// before is a host bug, and throws <see cref="InvariantViolationException"/>.
+/// The core is deterministic: the same inputs in the same order produce the same outputs. Time is passed as an argument, and randomness comes from a seed. The core handles indexes and terms, never payloads. It never blocks and is not thread-safe; a host that serializes calls needs no lock. Time must be monotonic: passing an earlier time than before is a host bug, and throws <see cref="InvariantViolationException"/>.
 /// </para>
 /// <para>
-/// The host supplies any number of inputs (<see cref="Step"/>, <see cref="Propose(ReadOnlySpan{int}, Instant)"/>,
-/// <see cref="Persisted"/>, <see cref="Tick"/>, …), then calls <see cref="TakeReady"/> and performs the work returned.
-/// It calls <see cref="Tick"/> when <see cref="NextDeadline"/> is reached. Inputs supplied together are handled in one
-/// Ready; there is no other batching.
+/// The host supplies any number of inputs (<see cref="Step"/>, <see cref="Propose(ReadOnlySpan{int}, Instant)"/>, <see cref="Persisted"/>, <see cref="Tick"/>, …), then calls <see cref="TakeReady"/> and performs the work returned. The host must call <see cref="Tick"/> when <see cref="NextDeadline"/> is reached. Inputs supplied together are handled in one Ready, which is the only form of batching.
 /// </para>
 /// <para>
 /// docs/internals/protocol.md lists each rule with its implementation, thesis section and test. T is the election
@@ -24,7 +18,7 @@ namespace Graft.Consensus;
 ///            no leader heard for [T, 1.5 T)          quorum of pre-votes             quorum of votes
 /// Follower ---------------------------> PreCandidate -----------------> Candidate -----------------> Leader
 ///    ^  ^                                |  |                             |                            |
-///    |  +------- refused, or a leader ---+  | (again each timeout)        |                            |
+///    |  +------ rejected, or a leader ---+  | (again each timeout)        |                            |
 ///    |           heard                      +-----------------------------+                            |
 ///    +------ higher term; quorum not heard for T; removed; transfer or disk stall -----------------------+
 /// </code>
@@ -35,9 +29,7 @@ public sealed partial class RaftCore
     private const ulong NumberLimit = 1UL << 62;
     private const ulong EntriesPerMessageLimit = 1UL << 24;
 
-    // The largest term increase accepted from one message. Real clusters never reach it (2^32 elections at one per
-    // millisecond take seven weeks), so even a node at term 0 can learn any real term. It stops a corrupt message from
-    // exhausting the term space.
+    // The largest term increase accepted from one message, so that a corrupt message cannot exhaust the term space. Real clusters never reach this limit (2^32 elections at one per millisecond take seven weeks), so even a node at term 0 can learn any real term.
     private const ulong TermJumpMax = 1UL << 32;
 
     private readonly RaftOptions _options;
@@ -70,14 +62,13 @@ public sealed partial class RaftCore
     private Instant _wakeAt = Instant.Never;
 
     /// <summary>
-    /// When we last heard from a leader. We don't vote against it for an election timeout afterwards, even across term
-    /// and role changes (thesis §4.2.3).
+    /// When we last heard from a leader. We don't vote against that leader for an election timeout afterwards, even across term and role changes (thesis §4.2.3).
     /// </summary>
     private Instant _leaderHeardAt;
 
-    /// <summary>Creates a core from the state on disk. It starts as a follower.</summary>
+    /// <summary>Creates a core in the follower role from the state on disk.</summary>
     /// <param name="options">The options, which are checked by <see cref="RaftOptions.Validate"/>.</param>
-    /// <param name="restored">The state read from disk. All of it must be durable.</param>
+    /// <param name="restored">The state read from disk, all of which must be durable.</param>
     /// <param name="now">The current time.</param>
     /// <exception cref="ArgumentException">
     /// An option is out of range, or the restored state is inconsistent.
@@ -109,9 +100,7 @@ public sealed partial class RaftCore
         _snapshot = restored.Snapshot;
         if (_snapshot is { } snapshot && !_log.Contains(snapshot.Last))
         {
-            // The log ends before the snapshot or conflicts with it, so we crashed between the two steps of an install.
-            // The snapshot is committed and the conflicting entries are not. The first persist request completes the
-            // install.
+            // The log ends before the snapshot or conflicts with the snapshot, so we crashed between the two steps of an install. The snapshot is committed and the conflicting entries are not. The first persist request completes the install.
             _log.Reset(snapshot.Last);
             _memberships.Reset(snapshot.MembershipIndex, snapshot.Membership);
             (_install, _installResetsLog) = (snapshot, true);
@@ -122,8 +111,7 @@ public sealed partial class RaftCore
         _votedFor = restored.HardState.VotedFor;
         if (_snapshot is { } covered && covered.Last.Term > _term)
         {
-            // The host stores snapshots separately, and we crashed before the snapshot's term was persisted. We can't
-            // have sent any message in that term, so raising it is safe.
+            // The host stores snapshots separately, and we crashed before the snapshot's term was persisted. We can't have sent any message in that term, so raising our term is safe.
             RaiseTerm(covered.Last.Term);
         }
 
@@ -136,8 +124,7 @@ public sealed partial class RaftCore
         _submitted = _log.Last.Index;
         if (_repair is not null)
         {
-            // The repair may already be complete: we crashed before recording its end, or a snapshot covers the lost
-            // entries.
+            // The repair may already be complete: we crashed before recording the completion, or a snapshot covers the lost entries.
             TryEndRepair();
         }
 
@@ -213,7 +200,7 @@ public sealed partial class RaftCore
     public Membership Membership => _memberships.Latest;
 
     /// <summary>
-    /// The index of the effective configuration. <see cref="ProposeMembership"/> compares against it.
+    /// The index of the effective configuration. Pass this as the expected index to <see cref="ProposeMembership"/>.
     /// </summary>
     public LogIndex MembershipIndex => _memberships.LatestIndex;
 
@@ -226,15 +213,14 @@ public sealed partial class RaftCore
     public Snapshot? NewestSnapshot => _snapshot;
 
     /// <summary>
-    /// Whether this node is recovering lost entries that it may have acknowledged. Until then it doesn't campaign, and
-    /// restricts its votes.
+    /// Whether this node is recovering lost entries that it may have acknowledged. During the repair the node doesn't campaign, and votes only for candidates known to have those entries.
     /// </summary>
     public bool IsRepairing => _repair is not null;
 
     /// <summary>When <see cref="Tick"/> is due, as of the last <see cref="TakeReady"/>.</summary>
     public Instant NextDeadline => _wakeAt;
 
-    /// <summary>Processes a message from a peer. Never throws, whatever the message contains.</summary>
+    /// <summary>Processes a message from a peer. Never throws, even for a malformed message.</summary>
     public StepOutcome Step(in Message message, Instant now)
     {
         Observe(now);
@@ -347,16 +333,14 @@ public sealed partial class RaftCore
         return StepOutcome.Accepted;
     }
 
-    // If the leader addresses our previous incarnation, reply with the current one. Otherwise we would drop its
-    // messages forever.
+    // If the leader addresses our previous incarnation, reply with the current one. Otherwise we would drop that leader's messages forever.
     private StepOutcome OnOtherIncarnation(in Message m)
     {
         if (m.ToIncarnation < _options.Incarnation)
         {
             if (m.Term > _term && m.Kind is (MessageKind.AppendEntries or MessageKind.Heartbeat))
             {
-                // We lost our term too. Adopt the leader's, or it would ignore our reply as stale and never learn our
-                // new incarnation.
+                // We lost our term too. Adopt the leader's term, or the leader would ignore our reply as stale and never learn our new incarnation.
                 BecomeFollower(m.Term, leader: null);
             }
 
@@ -365,8 +349,7 @@ public sealed partial class RaftCore
                 && m.Kind is (MessageKind.AppendEntries or MessageKind.InstallSnapshot or MessageKind.Heartbeat)
             )
             {
-                // The sender is a deposed leader. Report our term despite the old incarnation, or it would keep leading
-                // the others while this node, in its higher term, stayed without a leader forever.
+                // The sender is a deposed leader. Report our term despite the old incarnation, or the sender would keep leading the other nodes while we stayed leaderless in a higher term forever.
                 OnTermBehind(m);
             }
             else if (m.Kind == MessageKind.AppendEntries)
@@ -400,8 +383,7 @@ public sealed partial class RaftCore
             case MessageKind.PreVoteReply when m.IsGranted || m.Term < _term:
                 return HandlePreVoteReply(m);
             case MessageKind.RequestVoteReply when m.Term < _term:
-                // A voter that sticks to its leader rejects in its own, lower term. The sequence number identifies the
-                // campaign.
+                // A voter that rejects because of leader stickiness replies with its own, lower term. The sequence number identifies the campaign.
                 return m.IsGranted ? StepOutcome.Stale : HandleRequestVoteReply(m);
         }
 
@@ -456,7 +438,7 @@ public sealed partial class RaftCore
         };
     }
 
-    // Sends the new term to a deposed leader so that it steps down. Late replies are dropped.
+    // Handles a message from an earlier term. A deposed leader gets the new term, and so steps down. Late replies are dropped.
     private StepOutcome OnTermBehind(in Message m)
     {
         switch (m.Kind)
@@ -475,7 +457,7 @@ public sealed partial class RaftCore
                 Send(Draft(MessageKind.HeartbeatReply, m) with { Reason = MessageReason.TermBehind });
                 return StepOutcome.Accepted;
             case MessageKind.ReadIndex:
-                // The sender has an old term. It learns the new one from its leader, not from a read reply.
+                // The sender has an old term, and must learn the new one from the leader, not from a read reply.
                 Send(
                     Draft(MessageKind.ReadIndexReply, m) with
                     {

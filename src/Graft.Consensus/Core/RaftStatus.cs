@@ -50,7 +50,7 @@ public sealed record RaftStatus
     /// <summary>The effective configuration: the last one in the node's log, committed or not.</summary>
     public required Membership Membership { get; init; }
 
-    /// <summary>The index of the effective configuration. A membership change compares against it.</summary>
+    /// <summary>The index of the effective configuration. A membership change must specify this as the expected index.</summary>
     public required LogIndex MembershipIndex { get; init; }
 
     /// <summary>Whether a membership change is in progress: the configuration is uncommitted or joint.</summary>
@@ -72,18 +72,16 @@ public sealed record RaftStatus
     public required int ReadsPending { get; init; }
 
     /// <summary>
-    /// Whether the node is recovering lost entries that it may have acknowledged. Until then it doesn't campaign, and
-    /// restricts its votes.
+    /// Whether the node is recovering lost entries that it may have acknowledged. During the repair the node doesn't campaign, and votes only for candidates known to have those entries.
     /// </summary>
     public required bool IsRepairing { get; init; }
 
     /// <summary>
-    /// Whether the node lost its term along with its log. It counts towards no commit and confirms no read until it has
-    /// recovered the log and enough other voters have reported their terms.
+    /// Whether the term was lost along with the log. The node counts toward no commit and confirms no read until the log is recovered and enough other voters have reported their terms.
     /// </summary>
     public bool IsTermUnknown { get; init; }
 
-    /// <summary>Whether the group is quiesced: it is idle, and neither sends nor expects heartbeats.</summary>
+    /// <summary>Whether the group is quiesced: idle, and neither sending nor expecting heartbeats.</summary>
     public required bool IsResting { get; init; }
 
     /// <summary>The age of the oldest outstanding disk write, or zero if there is none.</summary>
@@ -112,8 +110,7 @@ public sealed record RaftStatus
         if (IsTermUnknown && Leader is not null)
         {
             text.Append(
-                " It has lost its log: it counts for no write and no read until it has the log again and enough other voters have answered it. "
-                    + "If this lasts, bring back the voters that are missing."
+                " This node lost its log, and does not count toward the quorum for writes or reads until the log is recovered and enough other voters have responded. If this persists, start or reconnect the missing voters."
             );
         }
 
@@ -121,13 +118,13 @@ public sealed record RaftStatus
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $" Its disk has owed an answer for {DiskOwesFor.TotalMilliseconds:0} ms."
+                $" A disk write has been pending for {DiskOwesFor.TotalMilliseconds:0} ms."
             );
         }
 
         if (TransferTarget is { } target)
         {
-            text.Append(CultureInfo.InvariantCulture, $" Leadership is being handed to {target}; writes wait.");
+            text.Append(CultureInfo.InvariantCulture, $" Leadership is being transferred to {target}; writes are paused.");
         }
 
         foreach (MemberStatus member in Members)
@@ -135,13 +132,12 @@ public sealed record RaftStatus
             AppendMember(text, member);
         }
 
-        // Only the leader knows for sure whether a change is complete. The others learn of the commit with the next
-        // message.
+        // Only the leader knows for sure whether a change is complete. The other nodes learn of the commit with the next message.
         if (IsMembershipChanging && (Leader == Node || Membership.IsJoint))
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $" A change of members is in progress since index {MembershipIndex}."
+                $" A membership change is in progress (configuration at index {MembershipIndex})."
             );
         }
 
@@ -159,7 +155,7 @@ public sealed record RaftStatus
             {
                 text.Append(
                     CultureInfo.InvariantCulture,
-                    $" {refusal.Count} messages were refused as {refusal.Reason}, the last from {refusal.LastFrom}."
+                    $" Rejected {refusal.Count} message(s) as {refusal.Reason}, most recently from {refusal.LastFrom}."
                 );
             }
         }
@@ -170,39 +166,39 @@ public sealed record RaftStatus
     private string DescribeLeader() =>
         WhyNoLeader switch
         {
-            Leaderlessness.None when Leader == Node => $"leads {Term}.",
-            Leaderlessness.None => $"follows {Leader} in {Term}.",
+            Leaderlessness.None when Leader == Node => $"is the leader in term {Term.Value}.",
+            Leaderlessness.None => $"is a follower of {Leader} in term {Term.Value}.",
             Leaderlessness.Stopped =>
-                "has stopped after a storage failure. Replace its disk or its log, then start it again.",
-            Leaderlessness.NoMembership => "belongs to no cluster yet. Found one with it, or add it to one.",
-            Leaderlessness.CannotLead => "hears no leader and can't lead itself: it is no voter that stores payloads.",
+                "has stopped after a storage failure. Replace the disk or the log, then restart the node.",
+            Leaderlessness.NoMembership => "is not a member of a cluster yet. Bootstrap a new cluster, or add the node to an existing one.",
+            Leaderlessness.CannotLead => "has no leader and cannot become one, because it is a learner, a witness or no longer a member.",
             Leaderlessness.Removed =>
-                "was removed by a change of members, and stands no more. Stop it; its directory can be deleted.",
+                "was removed by a membership change and no longer campaigns. Stop the node; its data directory can then be deleted.",
             Leaderlessness.AwaitingGap =>
-                "was recovered from a lost quorum. It leads as soon as it has written a snapshot.",
+                "was recovered from quorum loss, and will become the leader after writing a snapshot.",
             Leaderlessness.Repairing =>
-                "lost entries that it may have acknowledged and waits for a leader to send them again.",
+                "lost log entries that it may have acknowledged, and is waiting for a leader to resend them.",
             Leaderlessness.DiskStalled =>
-                "hears no leader and doesn't stand, because its disk doesn't answer, or has no room for what is confirmed.",
+                "has no leader and is not campaigning, because its disk is stalled or has no space for committed entries.",
             Leaderlessness.WaitingForTimeout =>
-                $"has heard no leader in {Term} and will stand when its election timeout is over.",
-            Leaderlessness.WaitingForVotes => $"stands for {LastCampaign?.Term}; {DescribeCampaign()}",
-            _ => $"stood for {LastCampaign?.Term} and was refused; {DescribeCampaign()}",
+                $"has no leader in term {Term.Value}, and will campaign when the election timeout expires.",
+            Leaderlessness.WaitingForVotes => $"is campaigning for term {LastCampaign?.Term.Value}; {DescribeCampaign()}",
+            _ => $"did not win the election for term {LastCampaign?.Term.Value}; {DescribeCampaign()}",
         };
 
     private string DescribeCampaign()
     {
         if (LastCampaign is not { Answers.IsEmpty: false } campaign)
         {
-            return "nobody has answered.";
+            return "no voter has responded.";
         }
 
         return string.Join(
                 ", ",
-                campaign.Answers.Select(answer =>
-                    answer.Reason == MessageReason.None
-                        ? $"{answer.Voter} granted"
-                        : $"{answer.Voter} refused ({answer.Reason})"
+                campaign.Answers.Select(reply =>
+                    reply.Reason == MessageReason.None
+                        ? $"{reply.Voter} granted its vote"
+                        : $"{reply.Voter} rejected the request ({reply.Reason})"
                 )
             ) + ".";
     }
@@ -210,27 +206,27 @@ public sealed record RaftStatus
     private static void AppendMember(StringBuilder text, MemberStatus member)
     {
         NodeId id = member.Member.Id;
-        string? trouble = member.State switch
+        string? problem = member.State switch
         {
             ProgressState.Suspect =>
-                "no longer holds what it had acknowledged: its disk was put back or lied. Remove it and add it empty.",
+                "no longer has entries that it acknowledged: the disk was rolled back or lost fsynced data. Remove the member, then add it again with an empty data directory.",
             ProgressState.Unfit when member.Member.IsWitness =>
-                "was no witness before: remove it, and give it a new id and an empty disk.",
+                "is configured as a witness but was previously a full member. Remove the member, then add it again with a new ID and an empty data directory.",
             ProgressState.Unfit =>
-                "was a witness, so its log has no payloads: remove it, and give it a new id and an empty disk.",
+                "was previously a witness, so its log has no payloads. Remove the member, then add it again with a new ID and an empty data directory.",
             _ when member.IsSilent =>
-                $"hasn't answered for {member.SilentFor.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms.",
+                $"has not responded for {member.SilentFor.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms.",
             ProgressState.Snapshot =>
-                $"is fetching the snapshot {member.SnapshotOffered} ({member.SnapshotBytes} bytes so far).",
+                $"is downloading snapshot {member.SnapshotOffered} ({member.SnapshotBytes} bytes so far).",
             _ when member.IsTooSlow =>
-                $"doesn't catch up: {member.Lag} entries behind after {CatchUp.RoundsMax} rounds.",
-            ProgressState.Probe when member.Incarnation == Incarnation.Unknown => "has not answered in this term.",
-            ProgressState.Probe => $"is being asked where its log agrees ({member.Lag} entries behind).",
+                $"is not catching up: still {member.Lag} entries behind after {CatchUp.RoundsMax} rounds.",
+            ProgressState.Probe when member.Incarnation == Incarnation.Unknown => "has not responded in this term.",
+            ProgressState.Probe => $"is being probed to find where its log matches the leader's ({member.Lag} entries behind).",
             _ => null,
         };
-        if (trouble is not null)
+        if (problem is not null)
         {
-            text.Append(CultureInfo.InvariantCulture, $" {id} {trouble}");
+            text.Append(CultureInfo.InvariantCulture, $" {id} {problem}");
         }
     }
 }

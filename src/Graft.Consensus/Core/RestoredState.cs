@@ -33,7 +33,7 @@ public sealed class RestoredState
     /// </summary>
     public (LogIndex Index, Membership Membership) MembershipAtStart { get; init; } = (LogIndex.Zero, Membership.Empty);
 
-    /// <summary>Set if the log ends early because its tail was corrupt, as opposed to a torn write.</summary>
+    /// <summary>Set if the log ends early because of corruption, as opposed to a torn write.</summary>
     public LostEntries? Lost { get; init; }
 
     /// <summary>
@@ -45,9 +45,7 @@ public sealed class RestoredState
     /// clusters.
     /// </para>
     /// <para>
-    /// Like any restored state, it describes the contents of the disk. The host must make the hard state, entry 1@t1
-    /// and its configuration durable before constructing a core from it. The core persists only later entries, so
-    /// otherwise the log would begin at index 2 after the first crash.
+    /// Like any restored state, the result describes the contents of the disk. The host must make the hard state and the configuration entry (index 1, term 1) durable before constructing a core. The core persists only later entries, so otherwise the log would begin at index 2 after the first crash.
     /// </para>
     /// </remarks>
     public static RestoredState Founding(Membership membership)

@@ -2,13 +2,12 @@ namespace Graft.Consensus;
 
 /// <summary>The state that a node persists in addition to its log (thesis Figure 3.1, "persistent state").</summary>
 /// <param name="Term">The latest term that the node has seen.</param>
-/// <param name="VotedFor">The candidate that it voted for in that term.</param>
+/// <param name="VotedFor">The candidate that the node voted for in that term, or null.</param>
 /// <param name="Commit">
-/// A possibly stale commit index. It is only a hint that shortens recovery, and never triggers an fsync.
+/// A possibly stale commit index. This is only a hint that shortens recovery, and never triggers an fsync.
 /// </param>
 /// <param name="Log">
-/// Whether the log stores payloads. The host must persist this, or a witness would restart as a full member and its
-/// leader would stop replicating to it.
+/// Whether the log stores payloads. The host must persist this, or a witness would restart as a full member and the leader would stop replicating to it.
 /// </param>
 public readonly record struct HardState(Term Term, NodeId? VotedFor, LogIndex Commit, LogKind Log = LogKind.Full)
 {

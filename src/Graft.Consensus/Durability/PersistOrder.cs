@@ -11,7 +11,7 @@ namespace Graft.Consensus;
 /// </param>
 /// <param name="TruncateAfter">If not null, stored entries above this index must be removed first.</param>
 /// <param name="First">The first entry to append; above <see cref="Last"/> if there is none.</param>
-/// <param name="Last">The last entry of the log once this request is durable. The receipt repeats it.</param>
+/// <param name="Last">The last entry of the log once this request is durable. Also included in the receipt.</param>
 /// <remarks>
 /// The terms of the entries are in <see cref="Ready.PersistRuns"/>. The host looks up their payloads by (index, term).
 /// </remarks>

@@ -1,24 +1,17 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// Restricts a node whose log lost entries that it may have acknowledged, and decides when it has recovered.
+/// Restricts a node whose log lost entries that it may have acknowledged, and decides when the repair is complete.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Its acknowledgements may have committed those entries. Until it has them again, it never campaigns, and never votes
-/// for a candidate that might lack them (Alagappan et al., <em>Protocol-Aware Recovery</em>, FAST'18).
+/// The node's acknowledgements may have committed the lost entries. Until those entries are recovered, the node never campaigns, and never votes for a candidate that might lack them (Alagappan et al., <em>Protocol-Aware Recovery</em>, FAST'18).
 /// </para>
 /// <para>
-/// If the node knows the highest entry that it may have acknowledged, any candidate whose log is at least as up to date
-/// has them all. Otherwise it waits for the commit index of a leader that knows its current incarnation, and so no
-/// longer counts the lost entries. Once the node has stored the log up to that index, ending in the leader's term, it
-/// has every entry committed earlier.
+/// If the highest possibly acknowledged entry is known, any candidate whose log is at least as up to date has all the lost entries. Otherwise the node waits for the commit index of a leader that knows the node's current incarnation, and so no longer counts the lost entries. Once the node has stored the log up to that index, ending in the leader's term, it has every entry committed earlier.
 /// </para>
 /// <para>
-/// A node that doesn't know that highest entry has also lost its term and vote (<see cref="IsTermUnknown"/>), so it may
-/// itself have helped to replace the leader that it now hears from. Enough other voters to intersect every majority
-/// must therefore confirm that they know of no later term. They reply after this node's start, by which time any leader
-/// that it helped earlier has been elected (docs/internals/protocol.md, "Repair after rot").
+/// A node that doesn't know that highest entry has also lost its term and vote (<see cref="IsTermUnknown"/>), and so may have helped to replace the leader that it now hears from. Enough other voters to intersect every majority must therefore confirm that they know of no later term. They reply after this node's start, by which time any leader that this node helped earlier has been elected (docs/internals/protocol.md, "Repair after rot").
 /// </para>
 /// </remarks>
 /// <param name="lost">The loss, as reported by storage.</param>
@@ -48,8 +41,7 @@ internal sealed class Repair(LostEntries lost, NodeId self, Instant settledAt)
     }
 
     /// <summary>
-    /// Records that a voter that knows its own term has reported it to this incarnation. Our term is now at least as
-    /// high.
+    /// Records that a voter has reported a known term to this incarnation. Our term is now at least as high.
     /// </summary>
     internal void RecordTerm(NodeId voter) => _voters.Add(voter);
 
@@ -83,7 +75,7 @@ internal sealed class Repair(LostEntries lost, NodeId self, Instant settledAt)
         return members.Quorum.Incoming.Outcome(granted: 0, refused: heard) == QuorumOutcome.Lost;
     }
 
-    // If all voters replied, any candidate that holds our forgotten vote is among them and has reported its term.
+    // If all voters replied, any candidate that holds our forgotten vote is among them, so we know that candidate's term.
     private bool HaveAllReplied(Membership members)
     {
         foreach (Member member in members.Members)

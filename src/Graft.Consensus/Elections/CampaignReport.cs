@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Graft.Consensus;
 
 /// <summary>
-/// The replies to a node's last campaign: which voters granted their vote, and why the others rejected it.
+/// The replies to a node's last campaign: which voters granted their vote, and why the others rejected the request.
 /// </summary>
 public sealed class CampaignReport
 {
@@ -25,7 +25,7 @@ public sealed class CampaignReport
     /// The replies, ordered by voter ID. <see cref="MessageReason.None"/> means that the vote was granted.
     /// </summary>
     public ImmutableArray<(NodeId Voter, MessageReason Reason)> Answers =>
-        [.. _replies.Select(answer => (answer.Key, answer.Value))];
+        [.. _replies.Select(reply => (reply.Key, reply.Value))];
 
     internal void Record(in Message reply) => _replies.TryAdd(reply.From, reply.Reason);
 }

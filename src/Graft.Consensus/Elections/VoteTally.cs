@@ -13,9 +13,9 @@ internal sealed class VoteTally
         get
         {
             int grants = 0;
-            foreach (KeyValuePair<NodeId, bool> answer in _votes)
+            foreach (KeyValuePair<NodeId, bool> vote in _votes)
             {
-                grants += answer.Value ? 1 : 0;
+                grants += vote.Value ? 1 : 0;
             }
 
             return grants;
@@ -25,7 +25,7 @@ internal sealed class VoteTally
     /// <summary>Records a vote. Only a voter's first reply counts.</summary>
     internal void Record(NodeId voter, bool granted) => _votes.TryAdd(voter, granted);
 
-    /// <summary>Counts only the voters of <paramref name="membership"/>, separately for each half.</summary>
+    /// <summary>Returns the outcome of the vote. Counts only the voters of <paramref name="membership"/>, separately for the incoming and outgoing halves of a joint configuration.</summary>
     internal QuorumOutcome Outcome(Membership membership)
     {
         // An empty half always wins. That is correct for the outgoing half, but an empty incoming half must never elect
@@ -45,10 +45,10 @@ internal sealed class VoteTally
         int refused = 0;
         foreach (NodeId voter in voters)
         {
-            if (_votes.TryGetValue(voter, out bool answer))
+            if (_votes.TryGetValue(voter, out bool isGranted))
             {
-                granted += answer ? 1 : 0;
-                refused += answer ? 0 : 1;
+                granted += isGranted ? 1 : 0;
+                refused += isGranted ? 0 : 1;
             }
         }
 

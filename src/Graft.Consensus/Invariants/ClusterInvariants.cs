@@ -160,7 +160,7 @@ public sealed class ClusterInvariants
             return;
         }
 
-        // Entries up to the last one seen are unchanged, unless a truncation removed it.
+        // Entries up to the last one seen are unchanged, unless a truncation removed that entry.
         LogIndex from = core.Log.Contains(seen.Last)
             ? seen.Last.Index.Next
             : LogIndex.Max(core.CommitIndex, core.Log.Base.Index).Next;

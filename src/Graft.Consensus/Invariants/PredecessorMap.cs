@@ -3,7 +3,7 @@ namespace Graft.Consensus;
 /// <summary>Maps every observed (index, term) to the term of the preceding entry, to check log matching.</summary>
 internal sealed class PredecessorMap
 {
-    // Nearly every index only ever has one entry. Additional ones go into the overflow dictionary.
+    // Nearly every index only ever has one entry. Additional entries for an index go into _others.
     private readonly List<(Term Term, Term Previous)> _first = [];
     private readonly SortedDictionary<(LogIndex Index, Term Term), Term> _others = [];
 

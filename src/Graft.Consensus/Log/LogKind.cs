@@ -2,9 +2,7 @@ namespace Graft.Consensus;
 
 /// <summary>Whether a node's log stores full entries or only their headers.</summary>
 /// <remarks>
-/// The first leader that replicates to the node decides the kind, which then stays fixed for the lifetime of the disk.
-/// Headers stored without payloads match those of a full log, so only this value distinguishes a log that can serve a
-/// leader from one that can't.
+/// The first leader that replicates to the node decides the kind, which then stays fixed for the lifetime of the disk. The headers of both kinds are identical, so only this value shows whether a log has the payloads that a leader needs.
 /// </remarks>
 public enum LogKind : byte
 {

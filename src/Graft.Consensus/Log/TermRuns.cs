@@ -2,7 +2,7 @@ namespace Graft.Consensus;
 
 /// <summary>The core's view of the log: its start, its end, and the term of every index in between.</summary>
 /// <remarks>
-/// Terms change rarely, so even millions of entries form only a few runs, and looking up a term needs no disk access.
+/// The log is stored as runs of entries with the same term. Terms change rarely, so even millions of entries form only a few runs, and looking up a term needs no disk access.
 /// <code>
 ///   base          runs                                last
 ///    |  compacted  |[first..]@t2 |[first..]@t5 | ...    |
@@ -75,7 +75,7 @@ public sealed class TermRuns
     }
 
     /// <summary>Appends entries of one term.</summary>
-    /// <param name="term">Their term. Must not be lower than that of the last entry.</param>
+    /// <param name="term">The term of the new entries. Must not be lower than that of the last entry.</param>
     /// <param name="count">The number of entries.</param>
     /// <exception cref="InvariantViolationException">The term is zero or lower than that of the last entry.</exception>
     public void Append(Term term, ulong count)
@@ -112,15 +112,15 @@ public sealed class TermRuns
     public void CompactTo(LogIndex index)
     {
         var start = new EntryId(TermAt(index), index);
-        int gone = 0;
-        while (gone < _count && LastOf(gone) <= index)
+        int dropped = 0;
+        while (dropped < _count && LastOf(dropped) <= index)
         {
-            gone++;
+            dropped++;
         }
 
-        Array.Copy(_terms, gone, _terms, 0, _count - gone);
-        Array.Copy(_firsts, gone, _firsts, 0, _count - gone);
-        _count -= gone;
+        Array.Copy(_terms, dropped, _terms, 0, _count - dropped);
+        Array.Copy(_firsts, dropped, _firsts, 0, _count - dropped);
+        _count -= dropped;
         if (_count > 0)
         {
             _firsts[0] = LogIndex.Max(_firsts[0], index.Next);
@@ -184,7 +184,7 @@ public sealed class TermRuns
     }
 
     /// <summary>
-    /// Checks invariants (1) to (3). Visits every run, so it is intended for tests and the simulator.
+    /// Checks the invariants listed on <see cref="TermRuns"/>. Visits every run, so use this only in tests and the simulator.
     /// </summary>
     public void CheckInvariants()
     {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Graft.Consensus;
 
-/// <summary>Identifies the latest recovery of a cluster from a lost quorum (docs/internals/recovery.md).</summary>
+/// <summary>Identifies the latest recovery of a cluster from quorum loss (docs/internals/recovery.md).</summary>
 /// <remarks>
 /// The upper 32 bits are a counter that starts at 1. The lower 32 bits are random for each recovery, and zero before
 /// the first. Two independent recoveries of one cluster, from different survivors, therefore have the same number but
@@ -20,7 +20,7 @@ public readonly record struct Epoch(ulong Value)
     /// <summary>The number of recoveries, plus one.</summary>
     public uint Number => (uint)(Value >> 32);
 
-    /// <summary>Returns the epoch for a recovery from this one.</summary>
+    /// <summary>Returns the epoch that follows this one after a recovery.</summary>
     /// <param name="drawn">A random value that distinguishes this recovery from others.</param>
     public Epoch Next(ulong drawn) => new(((Number + 1UL) << 32) | (uint)(drawn & uint.MaxValue));
 

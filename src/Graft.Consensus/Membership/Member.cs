@@ -3,18 +3,15 @@ namespace Graft.Consensus;
 /// <summary>One member of a configuration.</summary>
 /// <param name="Id">The member's node ID.</param>
 /// <param name="Role">
-/// Its role in the incoming half, which is the whole configuration unless a change is in progress.
+/// The member's role in the incoming configuration, which is the only one unless a change is in progress.
 /// </param>
-/// <param name="VotesInOutgoing">Whether it is a voter of the old configuration while a change is in progress.</param>
+/// <param name="VotesInOutgoing">Whether the member is a voter of the old configuration while a change is in progress.</param>
 /// <param name="IsWitness">
-/// Whether it stores entry headers and configurations but no payloads. A witness counts towards a quorum but cannot
-/// become leader. This is fixed for the lifetime of the disk: a node that is removed and added again as the other kind
-/// rejects replication (<see cref="MessageReason.OtherLogKind"/>) and is never promoted. To store payloads, a former
-/// witness needs a new ID and an empty disk.
+/// Whether the member stores entry headers and configurations but no payloads. A witness counts toward a quorum but cannot become leader. This is fixed for the lifetime of the disk: a node that is removed and added again as the other kind rejects replication (<see cref="MessageReason.OtherLogKind"/>) and is never promoted. To store payloads, a former witness needs a new ID and an empty disk.
 /// </param>
 public readonly record struct Member(NodeId Id, MemberRole Role, bool VotesInOutgoing = false, bool IsWitness = false)
 {
-    /// <summary>Whether it is a voter of either half.</summary>
+    /// <summary>Whether the member is a voter of the incoming or the outgoing configuration.</summary>
     public bool IsVoter => Role == MemberRole.Voter || VotesInOutgoing;
 
     public override string ToString()

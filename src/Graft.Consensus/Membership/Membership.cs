@@ -3,13 +3,10 @@ namespace Graft.Consensus;
 /// <summary>A cluster configuration (thesis §4): its voters, learners and departing members.</summary>
 /// <remarks>
 /// <para>
-/// The configuration is joint while any member votes in the outgoing half. Every quorum then needs a majority of both
-/// halves.
+/// During a change of voters, the configuration is joint and has two halves: outgoing (the old voters) and incoming (the new voters). Every quorum then needs a majority of both halves.
 /// </para>
 /// <para>
-/// Instances are immutable, and equal if their members and epoch are. The constructor checks these invariants: (1)
-/// members are unique and sorted by ID; (2) a <see cref="MemberRole.Leaving"/> member votes in the outgoing half, or it
-/// would not be a member; (3) no member is <see cref="MemberRole.Leaving"/> outside a change, which follows from (2).
+/// Instances are immutable, and equal if their members and epoch are. The constructor checks these invariants: (1) members are unique and sorted by ID; (2) every <see cref="MemberRole.Leaving"/> member votes in the outgoing half; (3) no member is <see cref="MemberRole.Leaving"/> outside a change, which follows from (2).
 /// </para>
 /// </remarks>
 public sealed class Membership : IEquatable<Membership>
@@ -93,13 +90,13 @@ public sealed class Membership : IEquatable<Membership>
         {
             if (i > 0 && sorted[i - 1].Id == sorted[i].Id)
             {
-                throw new ArgumentException($"{sorted[i].Id} is named twice; a member has one role.", nameof(members));
+                throw new ArgumentException($"Member {sorted[i].Id} is listed more than once. Members must be unique.", nameof(members));
             }
 
             if (sorted[i] is { Role: MemberRole.Leaving, VotesInOutgoing: false })
             {
                 throw new ArgumentException(
-                    $"{sorted[i].Id} is leaving but has no vote in the outgoing half.",
+                    $"Member {sorted[i].Id} is leaving, and so must be a voter in the outgoing configuration.",
                     nameof(members)
                 );
             }
@@ -118,7 +115,7 @@ public sealed class Membership : IEquatable<Membership>
         return position < 0 ? null : _members[position];
     }
 
-    /// <summary>Whether the node is a member, whatever its role.</summary>
+    /// <summary>Whether the node is a member in any role.</summary>
     public bool Contains(NodeId id) => PositionOf(id) >= 0;
 
     /// <summary>Whether <paramref name="id"/> votes in either half.</summary>
@@ -190,7 +187,7 @@ public sealed class Membership : IEquatable<Membership>
         }
     }
 
-    public override string ToString() => _members.Length == 0 ? "nobody" : string.Join(", ", _members);
+    public override string ToString() => _members.Length == 0 ? "none" : string.Join(", ", _members);
 
     private int PositionOf(NodeId id)
     {
@@ -263,7 +260,7 @@ public sealed class Membership : IEquatable<Membership>
             return MembershipRefusal.TooManyWitnesses;
         }
 
-        // Learners count towards no quorum, so a change that affects only learners needs no joint phase.
+        // Learners don't count toward any quorum, so a change that affects only learners needs no joint phase.
         if (!voters.AsSpan().SequenceEqual(_incoming))
         {
             foreach (NodeId id in _incoming)

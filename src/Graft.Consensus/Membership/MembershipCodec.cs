@@ -16,8 +16,7 @@ namespace Graft.Consensus;
 ///            1    bit 0: votes in the outgoing half; bit 1: witness; the others are zero
 /// </code>
 /// <para>
-/// The encoding is canonical, so nodes can compare configurations byte by byte. It has no checksum, because every
-/// enclosing format has its own.
+/// The encoding is canonical, so nodes can compare configurations byte by byte. No checksum is included, because every enclosing format has one.
 /// </para>
 /// <para>
 /// The role numbers are defined by this table, not by <see cref="MemberRole"/>, so that reordering the enum cannot
@@ -27,8 +26,7 @@ namespace Graft.Consensus;
 public static class MembershipCodec
 {
     /// <summary>
-    /// The maximum member count. It exceeds any real cluster, and bounds the count that the decoder accepts from its
-    /// input.
+    /// The maximum member count. Far larger than any real cluster, and limits the count that the decoder accepts.
     /// </summary>
     public const int MembersMax = 1024;
 
@@ -51,7 +49,7 @@ public static class MembershipCodec
         int count = membership.Members.Length;
         return count <= MembersMax
             ? HeaderBytes + (HasEpoch(membership) ? EpochBytes : 0) + (count * MemberBytes)
-            : throw new ArgumentException($"{count} members; at most {MembersMax} can be encoded.", nameof(membership));
+            : throw new ArgumentException($"The configuration has {count} members, but at most {MembersMax} can be encoded.", nameof(membership));
     }
 
     /// <summary>Encodes a configuration at the start of <paramref name="destination"/>.</summary>
@@ -65,7 +63,7 @@ public static class MembershipCodec
         if (destination.Length < size)
         {
             throw new ArgumentException(
-                $"{destination.Length} bytes are too few; {size} are needed.",
+                $"The destination has {destination.Length} bytes, but must have at least {size}.",
                 nameof(destination)
             );
         }
@@ -90,7 +88,7 @@ public static class MembershipCodec
         return size;
     }
 
-    /// <summary>Decodes a configuration. Never throws, whatever the input.</summary>
+    /// <summary>Decodes a configuration. Never throws, even for malformed input.</summary>
     /// <param name="source">The encoding, without trailing bytes.</param>
     /// <param name="membership">The decoded configuration, or <see cref="Membership.Empty"/> on failure.</param>
     /// <param name="error">The error message, or an empty string on success.</param>
@@ -99,28 +97,28 @@ public static class MembershipCodec
         membership = Membership.Empty;
         if (source.Length < HeaderBytes)
         {
-            return Fail(out error, $"A membership of {source.Length} bytes is cut short.");
+            return Fail(out error, $"The encoded membership is truncated ({source.Length} bytes).");
         }
 
         if (source[0] is not (Version or VersionWithEpoch))
         {
             return Fail(
                 out error,
-                $"The membership has encoding version {source[0]}; this program knows up to {VersionWithEpoch}."
+                $"The membership has unsupported encoding version {source[0]}. This version of Graft supports versions up to {VersionWithEpoch}."
             );
         }
 
-        int head = HeaderBytes + (source[0] == VersionWithEpoch ? EpochBytes : 0);
+        int headerBytes = HeaderBytes + (source[0] == VersionWithEpoch ? EpochBytes : 0);
 
         int count = BinaryPrimitives.ReadUInt16LittleEndian(source[1..]);
         if (count > MembersMax)
         {
-            return Fail(out error, $"The membership has {count} members; at most {MembersMax} are believed.");
+            return Fail(out error, $"The membership has {count} members, but the maximum is {MembersMax}.");
         }
 
-        if (source.Length != head + (count * MemberBytes))
+        if (source.Length != headerBytes + (count * MemberBytes))
         {
-            return Fail(out error, $"{count} members take {head + (count * MemberBytes)} bytes, not {source.Length}.");
+            return Fail(out error, $"A membership with {count} members must be {headerBytes + (count * MemberBytes)} bytes long, but was {source.Length}.");
         }
 
         Epoch epoch =
@@ -129,13 +127,13 @@ public static class MembershipCodec
                 : Epoch.First;
         if (source[0] == VersionWithEpoch && (epoch.Number <= 1 || count == 0))
         {
-            return Fail(out error, $"The membership names epoch {epoch}, which has another encoding or none.");
+            return Fail(out error, $"The membership has an explicit epoch ({epoch}), which is valid only for a non-empty configuration after a recovery.");
         }
 
         var members = new Member[count];
         for (int i = 0; i < count; i++)
         {
-            ReadOnlySpan<byte> bytes = source.Slice(head + (i * MemberBytes), MemberBytes);
+            ReadOnlySpan<byte> bytes = source.Slice(headerBytes + (i * MemberBytes), MemberBytes);
             if (!TryReadMember(bytes, out members[i], out error))
             {
                 return false;
@@ -143,7 +141,7 @@ public static class MembershipCodec
 
             if (i > 0 && members[i - 1].Id >= members[i].Id)
             {
-                return Fail(out error, $"{members[i].Id} follows {members[i - 1].Id}; members are sorted and unique.");
+                return Fail(out error, $"Members must be unique and sorted by ID, but {members[i].Id} follows {members[i - 1].Id}.");
             }
         }
 
@@ -158,13 +156,13 @@ public static class MembershipCodec
         var id = new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
         if (!TryReadRole(bytes[8], out MemberRole role))
         {
-            return Fail(out error, $"{id} has the unknown role {bytes[8]}.");
+            return Fail(out error, $"Member {id} has unknown role {bytes[8]}.");
         }
 
         byte flags = bytes[9];
         if ((flags & ~(OutgoingFlag | WitnessFlag)) != 0)
         {
-            return Fail(out error, $"{id} has unknown flags: {flags.ToString("x2", CultureInfo.InvariantCulture)}.");
+            return Fail(out error, $"Member {id} has unknown flags: {flags.ToString("x2", CultureInfo.InvariantCulture)}.");
         }
 
         member = new Member(
@@ -176,7 +174,7 @@ public static class MembershipCodec
         error = "";
         return role != MemberRole.Leaving
             || member.VotesInOutgoing
-            || Fail(out error, $"{id} is leaving but has no vote in the outgoing half.");
+            || Fail(out error, $"Member {id} is leaving, and so must be a voter in the outgoing configuration.");
     }
 
     // The epoch is implicit for an empty configuration and for a cluster that was never recovered.
@@ -203,9 +201,9 @@ public static class MembershipCodec
         return number <= 3;
     }
 
-    private static bool Fail(out string error, string sentence)
+    private static bool Fail(out string error, string message)
     {
-        error = sentence;
+        error = message;
         return false;
     }
 }

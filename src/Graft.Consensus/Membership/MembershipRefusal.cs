@@ -28,7 +28,7 @@ public enum MembershipRefusal : byte
     /// </summary>
     NoOwnTermCommit = 4,
 
-    /// <summary>The configuration has changed since the caller read it (compare-and-set). Read it again.</summary>
+    /// <summary>The configuration has changed since the caller read it (compare-and-set). Read the current configuration and retry.</summary>
     IndexMismatch = 5,
 
     /// <summary>A leadership transfer is in progress. Retry on the next leader.</summary>
@@ -55,7 +55,7 @@ public enum MembershipRefusal : byte
     /// <summary>The node to demote is not a voter.</summary>
     NotVoter = 13,
 
-    /// <summary>The learner has not caught up in this term, so a quorum that included it could not commit.</summary>
+    /// <summary>The learner has not caught up in this term, so a quorum that needed this member could not commit.</summary>
     NotCaughtUp = 14,
 
     /// <summary>No voter that stores payloads would remain, so the cluster could never elect a leader again.</summary>
@@ -79,7 +79,7 @@ public enum MembershipRefusal : byte
     QuorumUnreachable = 65,
 
     /// <summary>
-    /// The leader would lose its vote, and the transfer of its leadership failed. The change can be forced.
+    /// The change would remove the leader's vote, and the leadership transfer failed. The change can be forced.
     /// </summary>
     HandoverFailed = 66,
 }

@@ -1,31 +1,28 @@
 namespace Graft.Consensus;
 
-/// <summary>One message between two cores. A value: sending and receiving allocate nothing.</summary>
+/// <summary>A Raft message between two cores. This is a value type, so sending and receiving allocate nothing.</summary>
 /// <remarks>
 /// <para>
-/// Every message says whom it is for and in which lives of both nodes it was written: it acts only if cluster, receiver
-/// and incarnations match, and a reply names the request that it answers (<see cref="Sequence"/>, <see cref="Round"/>).
-/// "A late answer to an older attempt" is a dozen bugs of the field; here it is dropped in one place.
+/// Every message specifies the receiver and the incarnations of both nodes, and takes effect only if the cluster, receiver and incarnations match. A reply identifies its request (<see cref="Sequence"/>, <see cref="Round"/>). Late replies to earlier attempts have caused a dozen bugs in other Raft implementations; here they are dropped in one place.
 /// </para>
 /// <para>
-/// A range of entries has one term. Histories with many terms take one message per term, pipelined; in exchange the
-/// consistency check is a comparison of two runs, and a message has a fixed size.
+/// All entries in one append have the same term, so a log with many terms needs one pipelined message per term. In exchange, the consistency check only compares two runs of entries, and a message has a fixed size.
 /// </para>
-/// <para>Which kinds use which fields:</para>
+/// <para>The fields used by each message kind:</para>
 /// <code>
-/// PreVote, RequestVote     Term (asked for), Entry (the candidate's last), Sequence (campaign), Transfer
+/// PreVote, RequestVote     Term (requested), Entry (the candidate's last), Sequence (campaign), Transfer
 /// PreVoteReply, ...Reply   Term, Granted, Reason, Sequence
 /// AppendEntries            Term, Entry (before the range), Last, EntriesTerm, Commit, Round, Sequence, Bytes, Membership
 /// AppendEntriesReply       Term, Granted: Last (durable and matching), Commit (*), Transfer (halted);
-///                          else Entry (hint), Last (refused previous); Round, Sequence
-/// Heartbeat                Term, Commit (capped by what the receiver has acknowledged), Round, Rest
-/// HeartbeatReply           Term, Round (none: a follower that rested is awake), Commit (*), Rest, Transfer (halted)
+///                          else Entry (hint), Last (rejected previous index); Round, Sequence
+/// Heartbeat                Term, Commit (capped at the receiver's match index), Round, Rest
+/// HeartbeatReply           Term, Round (zero: a quiesced follower woke up), Commit (*), Rest, Transfer (halted)
 /// InstallSnapshot          Term, Snapshot, Round
 /// InstallSnapshotReply     Term, Reason, Entry (the snapshot's last), Bytes (received so far), Round
-/// TimeoutNow               Term, Last (the leader's last)
-/// ReadIndex                Term, Sequence (the asker's batch), Lease
+/// TimeoutNow               Term, Last (the leader's last), Transfer (the leader has stepped down)
+/// ReadIndex                Term, Sequence (the requester's batch number), Lease
 /// ReadIndexReply           Term, Granted: Last (read index), Commit; else Reason; Sequence, Lease (if used)
-/// (*) the first committed entry that the follower's state machine lacks; zero if none, or if it doesn't say
+/// (*) the first committed entry that the follower has not applied; zero if there is none or none is reported
 /// </code>
 /// </remarks>
 public readonly record struct Message
@@ -52,8 +49,7 @@ public readonly record struct Message
     public required Incarnation FromIncarnation { get; init; }
 
     /// <summary>
-    /// The receiver's incarnation as known to the sender, or <see cref="Incarnation.Unknown"/> if it doesn't matter
-    /// yet.
+    /// The receiver's incarnation as known to the sender, or <see cref="Incarnation.Unknown"/> to address any incarnation.
     /// </summary>
     public Incarnation ToIncarnation { get; init; }
 
@@ -81,7 +77,7 @@ public readonly record struct Message
     public ulong Sequence { get; init; }
 
     /// <summary>
-    /// The encoded size of the range, or the byte limit if the host clips it. In a snapshot reply, the bytes received.
+    /// The encoded size of the entries, or the byte limit if <see cref="HostClips"/> is set. In a snapshot reply, the bytes received.
     /// </summary>
     public long Bytes { get; init; }
 

@@ -11,10 +11,7 @@ public enum MessageFlags : byte
     Granted = 1,
 
     /// <summary>
-    /// The candidate stands because the leader of the term before told it to: voters don't hold their promise to that
-    /// leader against it (thesis §3.10), since that leader gave up its lease first. In a TimeoutNow: the leader has left
-    /// for good, so the receiver stands with whatever it has. In a HeartbeatReply or a granted AppendEntriesReply: the
-    /// follower's state machine has halted, so leadership should not be transferred to it.
+    /// In a RequestVote: the previous leader asked the candidate to campaign, so voters ignore leader stickiness (thesis §3.10). This is safe because that leader revoked its lease first. In a TimeoutNow: the leader has stepped down, so the receiver campaigns even if the logs don't match. In a HeartbeatReply or a granted AppendEntriesReply: the follower's state machine has halted, so the follower should not be chosen as a transfer target.
     /// </summary>
     Transfer = 2,
 

@@ -46,7 +46,7 @@ public enum MessageKind : byte
     /// <summary>The reply to an <see cref="InstallSnapshot"/>, with the transfer progress.</summary>
     InstallSnapshotReply,
 
-    /// <summary>Tells the receiver to campaign immediately (thesis §3.10).</summary>
+    /// <summary>Instructs the receiver to campaign immediately (thesis §3.10).</summary>
     TimeoutNow,
 
     /// <summary>A follower's request for the index that a linearizable read must wait for (thesis §6.4).</summary>

@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-/// <summary>The reason why a request was not granted. It informs the requester, and affects no safety rule.</summary>
+/// <summary>The reason why a request was not granted. The reason informs the requester, and affects no safety rule.</summary>
 public enum MessageReason : byte
 {
     /// <summary>The request was granted.</summary>
@@ -19,7 +19,7 @@ public enum MessageReason : byte
     LeaderAlive,
 
     /// <summary>
-    /// The voter lost entries that it may have acknowledged, and withholds its vote until it has recovered them.
+    /// The voter lost entries that it may have acknowledged, and does not vote until those entries are recovered.
     /// </summary>
     Repairing,
 
@@ -44,8 +44,7 @@ public enum MessageReason : byte
     Receiving,
 
     /// <summary>
-    /// Full entries were sent to a headers-only log, or the reverse, because the receiver used to be the other kind of
-    /// member. It needs a new ID and an empty disk.
+    /// Full entries were sent to a headers-only log, or the reverse, because the receiver used to be the other kind of member. The receiver needs a new ID and an empty disk.
     /// </summary>
     OtherLogKind,
 }

@@ -2,8 +2,7 @@ namespace Graft.Consensus;
 
 /// <summary>A majority of a set of voters. Any two majorities share a voter (thesis §3.3).</summary>
 /// <remarks>
-/// The set includes the leader. A library that left it out computed a quorum of two for four voters, so that two
-/// disjoint halves of a cluster could each commit. An empty set is always satisfied (<see cref="JointQuorum"/>).
+/// The set includes the leader. Another Raft library left the leader out and computed a quorum of two for four voters, so two disjoint halves of a cluster could each commit. An empty set is always satisfied (<see cref="JointQuorum"/>).
 /// </remarks>
 public readonly record struct MajorityQuorum
 {
@@ -61,14 +60,14 @@ public readonly record struct MajorityQuorum
         for (int sorted = 1; sorted < values.Length; sorted++)
         {
             ulong value = values[sorted];
-            int place = sorted;
-            while (place > 0 && values[place - 1] > value)
+            int position = sorted;
+            while (position > 0 && values[position - 1] > value)
             {
-                values[place] = values[place - 1];
-                place--;
+                values[position] = values[position - 1];
+                position--;
             }
 
-            values[place] = value;
+            values[position] = value;
         }
     }
 }

@@ -22,15 +22,15 @@ public readonly record struct CopyShortage(LogIndex Above, int Copies, int Wante
     public string Explain()
     {
         (string name, string holders, string failure) = IsSingleCopy
-            ? ("Single copy", "one voter", "If that one fails, nobody can lead until it's back")
+            ? ("Single copy", "one voter", "If that voter fails, no leader can be elected until it returns")
             : (
                 "Too few copies",
                 string.Create(CultureInfo.InvariantCulture, $"{Copies} voters"),
-                "If those fail, nobody can lead until one of them is back"
+                "If those voters fail, no leader can be elected until one of them returns"
             );
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{name}: the entries above {Above} are stored in full on {holders} only, and not on {Wanted}, because a witness has taken the place of a member that was gone. {failure}; without its disk, these entries are lost. Bring the missing member back, or add another."
+            $"{name}: the entries after index {Above} are stored in full on only {holders} instead of {Wanted}, because a witness stood in for an unavailable member. {failure}. If the remaining copies are lost, these entries cannot be recovered. Start or reconnect the missing member, or add a new one."
         );
     }
 }

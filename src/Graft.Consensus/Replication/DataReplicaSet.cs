@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-/// <summary>Tracks the voters that store full entries, for one half of a configuration.</summary>
+/// <summary>Tracks the voters that store full entries, for the incoming or the outgoing half of a configuration.</summary>
 /// <remarks>
 /// A witness can't become leader, and won't vote for a candidate whose log is shorter than its own. Every possible
 /// surviving majority must therefore include a voter with the payloads of the witness's entries, which takes one more
@@ -15,7 +15,7 @@ internal sealed class DataReplicaSet
     private readonly int _wanted;
 
     /// <param name="voters">
-    /// All voters of the half, including witnesses. Empty for the outgoing half outside a change.
+    /// All voters of this half, including witnesses. Empty for the outgoing half unless a change is in progress.
     /// </param>
     internal DataReplicaSet(Progress[] voters)
     {

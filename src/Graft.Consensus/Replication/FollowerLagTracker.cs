@@ -1,14 +1,10 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// Tracks whether a voter keeps up with the log. While it does, commits wait for its copy and no witness stands in for
-/// it.
+/// Tracks whether a voter keeps up with the log. As long as the voter keeps up, commits wait for that voter's copy and no witness stands in.
 /// </summary>
 /// <remarks>
-/// Replication is divided into rounds, as in <see cref="CatchUp"/>. A round ends when the voter replies and has the
-/// whole log as of the round's start. It keeps up while rounds take less than an election timeout. A voter that is
-/// silent, is fetching a snapshot or can't write completes no round. The timing decides only when a single copy is
-/// accepted, and has no effect on safety.
+/// Replication is divided into rounds, as in <see cref="CatchUp"/>. A round ends when the voter replies and has the whole log as of the round's start. The voter keeps up while rounds take less than an election timeout. A voter that is silent, is fetching a snapshot or can't write completes no round. The timing decides only when a single copy is accepted, and has no effect on safety.
 /// </remarks>
 internal sealed class FollowerLagTracker
 {
@@ -35,8 +31,7 @@ internal sealed class FollowerLagTracker
     }
 
     /// <summary>
-    /// Restarts the round's timer after our own pause. Allowed once per round, or repeated pauses would make us wait
-    /// forever for an unreachable member.
+    /// Restarts the round's timer after a pause of this process. Allowed once per round, or repeated pauses would make us wait forever for an unreachable member.
     /// </summary>
     internal void OnPause(Instant now)
     {

@@ -32,7 +32,7 @@ internal sealed class LeaderState
     /// <summary>The highest index that may be sent to witnesses, as of the current Ready.</summary>
     internal LogIndex SendableToWitnesses { get; set; }
 
-    /// <summary>The highest index sent to a witness while too few voters stored it in full.</summary>
+    /// <summary>The highest index sent to a witness while too few voters stored that entry in full.</summary>
     internal LogIndex SentWithFewCopies { get; set; }
 
     internal Instant HeartbeatAt { get; set; }
@@ -44,7 +44,7 @@ internal sealed class LeaderState
     internal Instant ExcusedContact { get; set; } = Instant.DistantPast;
 
     /// <summary>
-    /// When to send the commit index to followers that haven't learned it from an append; Never if all know it.
+    /// When to send the commit index to followers that haven't received it with an append. Never if all followers are up to date.
     /// </summary>
     internal Instant NoticeAt { get; set; } = Instant.Never;
 
@@ -68,7 +68,7 @@ internal sealed class LeaderState
     internal Instant BusyAt { get; set; }
 
     /// <summary>
-    /// The newest round, if it requested quiescence and there has been no activity since; otherwise 0.
+    /// The newest heartbeat round, if that round requested quiescence and there has been no activity since; otherwise 0.
     /// </summary>
     internal ulong QuiesceRound { get; set; }
 
@@ -76,7 +76,7 @@ internal sealed class LeaderState
     internal bool HasJoining { get; set; }
 
     /// <summary>
-    /// The index of the newest configuration, until it is committed and the follow-up steps are done.
+    /// The index of the newest configuration entry. Null once that entry is committed and the follow-up steps, such as leaving the joint phase, are done.
     /// </summary>
     internal LogIndex? OpenMembership { get; set; }
 

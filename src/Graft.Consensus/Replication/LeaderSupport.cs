@@ -7,11 +7,10 @@ internal sealed class LeaderSupport
     internal ulong ConfirmedRound { get; set; }
 
     /// <summary>
-    /// A time at or after which the member is known to have heard this leader: when the newest message that it has
-    /// replied to was sent.
+    /// A lower bound on when the member last heard from this leader: the send time of the newest message that the member has replied to.
     /// </summary>
     internal Instant FollowedAt { get; set; } = Instant.DistantPast;
 
-    /// <summary>The member's election timeout, if it is shorter than the leader's.</summary>
+    /// <summary>The member's election timeout if shorter than the leader's, otherwise null.</summary>
     internal TimeSpan? ShorterTimeout { get; set; }
 }

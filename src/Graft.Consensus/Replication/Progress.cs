@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-/// <summary>The leader's view of one member's log. It lasts for one leadership.</summary>
+/// <summary>The leader's view of one member's log. Discarded when the leader steps down.</summary>
 /// <remarks>
 /// <code>
 ///           rejection, silence, unreachable
@@ -37,7 +37,7 @@ internal sealed class Progress
     internal bool IsWitness { get; set; }
 
     /// <summary>
-    /// Whether the member is a learner, joining or not. Its acknowledgements count towards no commit.
+    /// Whether the member is a learner, joining or not. A learner's acknowledgements don't count toward a commit.
     /// </summary>
     internal bool IsNonVoter { get; set; }
 
@@ -50,8 +50,7 @@ internal sealed class Progress
     internal LogIndex Next { get; set; }
 
     /// <summary>
-    /// The last index that the member is presumed to have: the log as of the start of this leadership, plus later
-    /// acknowledgements in any incarnation, unless it has shown otherwise. Used only for status.
+    /// The last index that the member is presumed to have: the log as of the start of this leadership, plus later acknowledgements in any incarnation, unless a rejection has shown otherwise. Used only for status.
     /// </summary>
     internal LogIndex Held { get; private set; }
 
@@ -91,12 +90,11 @@ internal sealed class Progress
     internal ulong AcceptsRefusalsFrom { get; set; }
 
     /// <summary>
-    /// Sequence number of the append that the host must clip and hasn't reported yet, or zero. No further append is
-    /// sent until it does.
+    /// Sequence number of the append that the host must clip and hasn't reported yet, or zero. No further append is sent until the host reports.
     /// </summary>
     internal ulong AwaitsHostFor { get; set; }
 
-    /// <summary>The range that the host must clip: the index before it, and its last index.</summary>
+    /// <summary>The range that the host must clip: the preceding index and the last index.</summary>
     internal (LogIndex Previous, LogIndex Last) Awaited { get; set; }
 
     /// <summary>The commit index in the last message to the member.</summary>
@@ -119,7 +117,7 @@ internal sealed class Progress
 
     internal void BecomeReplicate(ulong nextSequence, Instant now)
     {
-        (LogIndex probed, long bytes, ulong believes) = (Probe.Last, Probe.Bytes, AcceptsRefusalsFrom);
+        (LogIndex probed, long bytes, ulong refusalsFrom) = (Probe.Last, Probe.Bytes, AcceptsRefusalsFrom);
         bool isProbeOut = State == ProgressState.Probe && Probe.IsInFlight && AwaitsHostFor == 0 && probed > Match;
         Next = Match.Next;
         Enter(ProgressState.Replicate, now);
@@ -129,7 +127,7 @@ internal sealed class Progress
             // The reply is to an older append. The probe's entries are still in flight and need not be resent.
             Next = probed.Next;
             Inflights.Add(probed, bytes);
-            AcceptsRefusalsFrom = believes;
+            AcceptsRefusalsFrom = refusalsFrom;
         }
     }
 
@@ -168,8 +166,7 @@ internal sealed class Progress
 
         if (incarnation > Incarnation)
         {
-            // The member still has the entries that it acknowledged before restarting, or would report the loss. But
-            // resetting Match is always safe, and costs one probe.
+            // The member still has the entries that it acknowledged before restarting, or would report the loss. But resetting Match is always safe, and costs only one probe.
             bool isFirst = Incarnation == Incarnation.Unknown;
             Incarnation = incarnation;
             if (!isFirst && !Planted.NewLifeKeepsMatch)

@@ -13,7 +13,7 @@ internal sealed class ProgressTracker
 
     internal bool HasWitness { get; private set; }
 
-    /// <summary>The voters that store full entries, for each half.</summary>
+    /// <summary>The voters that store full entries, for each half of the configuration.</summary>
     internal (DataReplicaSet Incoming, DataReplicaSet Outgoing) Copies { get; private set; } =
         (DataReplicaSet.None, DataReplicaSet.None);
 
@@ -55,7 +55,7 @@ internal sealed class ProgressTracker
         );
     }
 
-    /// <summary>The highest index that a quorum has stored: voters only, of both halves (thesis §3.5, §4.3).</summary>
+    /// <summary>The highest index that a quorum has stored. Only voters count, and a joint configuration needs both halves (thesis §3.5, §4.3).</summary>
     internal LogIndex Stored()
     {
         Span<ulong> incoming = stackalloc ulong[_incoming.Length];
@@ -114,7 +114,7 @@ internal sealed class ProgressTracker
         }
     }
 
-    /// <summary>The instant until which a quorum has promised to refuse other candidates.</summary>
+    /// <summary>The instant until which a quorum has promised not to vote for other candidates.</summary>
     internal Instant QuorumPromise(RaftOptions options)
     {
         Span<ulong> incoming = stackalloc ulong[_incoming.Length];
@@ -134,7 +134,7 @@ internal sealed class ProgressTracker
         }
     }
 
-    // An Instant may be negative; shifting it by 2^63 keeps the order and makes it comparable as an unsigned number.
+    // An Instant may be negative. Adding 2^63 gives an unsigned number and preserves the order.
     private static ulong ToOrdered(Instant instant) => unchecked((ulong)instant.Ticks ^ (1UL << 63));
 
     private static Instant FromOrdered(ulong value) => new(unchecked((long)(value ^ (1UL << 63))));

@@ -2,10 +2,7 @@ namespace Graft.Consensus;
 
 /// <summary>Numbers the leader's heartbeat rounds and records their start times.</summary>
 /// <remarks>
-/// A reply to a round proves that the member still followed this leader after the round started. Numbers are never
-/// reused, so a reply can't confirm a read that began after its round (the stale reads of etcd#20418). The start time
-/// is the time of <em>sending</em>: a lease measured from the reply would outlast the follower's promise by the reply's
-/// latency.
+/// A reply to a round proves that the member still followed this leader after the round started. Numbers are never reused, so a reply can't confirm a read that began after the round (the cause of the stale reads in etcd#20418). The start time is the time of <em>sending</em>: a lease measured from the reply would outlast the follower's promise by the reply's latency.
 /// </remarks>
 internal sealed class Rounds
 {
@@ -13,11 +10,11 @@ internal sealed class Rounds
 
     private readonly Instant[] _startedAt = new Instant[64];
 
-    // Reads can start more than 64 rounds in one round trip. These samples cover the horizon at any rate.
+    // Reads can start more rounds in one round trip than _startedAt holds. These sampled start times cover the Horizon at any rate.
     private readonly (ulong Round, Instant At)[] _samples = new (ulong, Instant)[SamplesPerHorizon + 1];
     private int _newestSample;
 
-    /// <summary>How far back <see cref="StartedNoEarlierThan"/> has to reach.</summary>
+    /// <summary>How far into the past <see cref="StartedNoEarlierThan"/> must be able to look.</summary>
     internal TimeSpan Horizon { get; init; }
 
     internal ulong Current { get; private set; }

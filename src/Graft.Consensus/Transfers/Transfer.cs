@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-/// <summary>A leadership transfer in progress. It ends with the leadership that started it.</summary>
+/// <summary>A leadership transfer in progress. Discarded when the leader steps down.</summary>
 internal sealed class Transfer
 {
     internal Transfer(NodeId target, Instant deadline, bool isForStalledDisk)

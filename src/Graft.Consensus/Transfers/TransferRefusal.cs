@@ -15,15 +15,14 @@ public enum TransferRefusal : byte
     /// <summary>Another transfer is in progress, or its result has not been reported yet.</summary>
     InProgress,
 
-    /// <summary>The target is not a voter that stores payloads, or its log has none.</summary>
+    /// <summary>The target is not a voter that stores payloads, or the target's log contains only headers.</summary>
     NotEligible,
 
     /// <summary>The target is this node, which is already the leader.</summary>
     AlreadyLeader,
 
     /// <summary>
-    /// There is no other voter to hand over to, or none has answered lately, or their states are far behind or
-    /// halted; or that holds for the target that was named.
+    /// No suitable successor was found. Either the leader is the only eligible voter, or the target (without a target, the best candidate) has not responded recently or has a state machine that is halted or far behind.
     /// </summary>
     NobodyEligible,
 }

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// Tracks the databases and the run that may write to them. Validates each command, with the same result on every node.
+/// Tracks the databases and the run (one execution of the application) that may write to them. Validates each command, with the same result on every node.
 /// </summary>
 /// <remarks>
 /// Pages in the log are written to every node's copy, so this is the last chance to stop a fault on the application's
@@ -21,7 +21,7 @@ internal sealed class PageCatalog
     /// <summary>The latest run. Only this run may write, and only until it ends.</summary>
     internal LastRun Run { get; private set; }
 
-    /// <summary>Whether all processes of the run's application have exited. True before the first run.</summary>
+    /// <summary>Whether all application processes of the latest run have exited. True before the first run.</summary>
     internal bool HasRunEnded => !Run.IsUnderWay;
 
     internal IReadOnlyDictionary<string, PageDatabase> Databases => _databases;
@@ -46,12 +46,12 @@ internal sealed class PageCatalog
     /// <param name="index">The command's log index.</param>
     internal PageAnswer Apply(in PageCommand? command, ulong index)
     {
-        if (command is not { } known)
+        if (command is not { } parsed)
         {
             return new PageAnswer(PageVerdict.Refused, "It's no command of the log of pages.");
         }
 
-        if (known.Kind == PageCommandKind.BeginRun)
+        if (parsed.Kind == PageCommandKind.BeginRun)
         {
             Run = new LastRun(index, IsUnderWay: true);
             _open.Clear();
@@ -59,19 +59,19 @@ internal sealed class PageCatalog
         }
 
         // EndRun is idempotent, because its sender retries after an unknown outcome.
-        bool isEnd = known.Kind == PageCommandKind.EndRun;
-        if (known.Run < Run.Number || (known.Run == Run.Number && HasRunEnded && !isEnd))
+        bool isEnd = parsed.Kind == PageCommandKind.EndRun;
+        if (parsed.Run < Run.Number || (parsed.Run == Run.Number && HasRunEnded && !isEnd))
         {
             return new PageAnswer(PageVerdict.RunIsOver);
         }
 
-        if (known.Run > Run.Number)
+        if (parsed.Run > Run.Number)
         {
             return new PageAnswer(
                 PageVerdict.Refused,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"Run {known.Run} never began. Run {Run.Number} is the last one."
+                    $"Run {parsed.Run} never began. Run {Run.Number} is the last one."
                 )
             );
         }
@@ -83,26 +83,26 @@ internal sealed class PageCatalog
             return default;
         }
 
-        if (known.Kind == PageCommandKind.Drop)
+        if (parsed.Kind == PageCommandKind.Drop)
         {
-            _open.Remove(known.Database);
+            _open.Remove(parsed.Database);
             return default;
         }
 
-        if (Validate(known, out OpenCommit so) is { } wrong)
+        if (Validate(parsed, out OpenCommit pending) is { } problem)
         {
             // Discard the earlier parts, so that the remaining ones cannot be mistaken for the complete transaction.
-            bool isDropped = _open.GetValueOrDefault(known.Database)?.Number == known.Number;
+            bool isDropped = _open.GetValueOrDefault(parsed.Database)?.Number == parsed.Number;
             if (isDropped)
             {
-                _open.Remove(known.Database);
+                _open.Remove(parsed.Database);
             }
 
             return new PageAnswer(
                 PageVerdict.Refused,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"Transaction {known.Number} of '{known.Database}' {wrong}."
+                    $"Transaction {parsed.Number} of '{parsed.Database}' {problem}."
                 )
             )
             {
@@ -110,13 +110,13 @@ internal sealed class PageCatalog
             };
         }
 
-        if (known.Kind == PageCommandKind.Part)
+        if (parsed.Kind == PageCommandKind.Part)
         {
-            _open[known.Database] = so;
+            _open[parsed.Database] = pending;
             return default;
         }
 
-        Commit(known);
+        Commit(parsed);
         return default;
     }
 
@@ -133,12 +133,12 @@ internal sealed class PageCatalog
         };
     }
 
-    private string? Validate(in PageCommand command, out OpenCommit so)
+    private string? Validate(in PageCommand command, out OpenCommit pending)
     {
         OpenCommit? open = command.Part == 0 ? null : _open.GetValueOrDefault(command.Database);
-        so = new OpenCommit(command.Number, command.Part + 1, command.PageSize, command.Size, open?.SizeInHeader);
+        pending = new OpenCommit(command.Number, command.Part + 1, command.PageSize, command.Size, open?.SizeInHeader);
         PageDatabase? database = _databases.GetValueOrDefault(command.Database);
-        if (command.Part != 0 && open != so with { Parts = command.Part })
+        if (command.Part != 0 && open != pending with { Parts = command.Part })
         {
             return $"lacks what comes before its part {command.Part + 1}";
         }
@@ -158,24 +158,24 @@ internal sealed class PageCatalog
             return "would leave the database without a page";
         }
 
-        return ValidatePages(command, ref so) ?? ValidateSize(command, database, so);
+        return ValidatePages(command, ref pending) ?? ValidateSize(command, database, pending);
     }
 
-    private string? ValidatePages(in PageCommand command, ref OpenCommit so)
+    private string? ValidatePages(in PageCommand command, ref OpenCommit pending)
     {
         int first = -1;
-        for (int place = 0; place < command.Pages.Count; place++)
+        for (int position = 0; position < command.Pages.Count; position++)
         {
-            uint number = command.Pages[place];
+            uint number = command.Pages[position];
             if (number == 0 || number > command.Size)
             {
                 return $"has page {number}, and the database {command.Size} pages afterwards";
             }
 
-            first = number == 1 ? place : first;
+            first = number == 1 ? position : first;
         }
 
-        // Decompress all pages although we inspect only the first, so that undecodable pages get no further.
+        // Decompress all pages although we inspect only page 1, so that a command with undecodable pages is rejected here.
         long bytes = (long)command.Pages.Count * command.PageSize;
         _unpacked = _unpacked.Length < bytes && bytes <= BytesMax ? new byte[bytes] : _unpacked;
         if (bytes > BytesMax || !command.Pages.TryUnpack(_unpacked.AsSpan(0, (int)bytes)))
@@ -190,23 +190,23 @@ internal sealed class PageCatalog
                 return "has a first page that isn't SQLite's";
             }
 
-            so = so with { SizeInHeader = size };
+            pending = pending with { SizeInHeader = size };
         }
 
         return null;
     }
 
     // SQLite rewrites the first page whenever the database size changes.
-    private static string? ValidateSize(in PageCommand command, PageDatabase? database, OpenCommit so)
+    private static string? ValidateSize(in PageCommand command, PageDatabase? database, OpenCommit pending)
     {
         if (command.Kind != PageCommandKind.Commit)
         {
             return null;
         }
 
-        return so.SizeInHeader is { } said && said != command.Size
-                ? $"leaves {command.Size} pages, and its first page says {said}"
-            : so.SizeInHeader is null && database?.Size != command.Size
+        return pending.SizeInHeader is { } headerSize && headerSize != command.Size
+                ? $"leaves {command.Size} pages, and its first page says {headerSize}"
+            : pending.SizeInHeader is null && database?.Size != command.Size
                 ? $"changes the size from {database?.Size ?? 0} to {command.Size} pages without the first page"
             : null;
     }

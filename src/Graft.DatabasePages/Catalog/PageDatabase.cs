@@ -1,8 +1,8 @@
 namespace Graft.DatabasePages;
 
 /// <summary>One of the databases that share a log.</summary>
-/// <param name="Name">The name by which applications refer to it.</param>
-/// <param name="Id">The id used in its file name, assigned from 1 in order of creation.</param>
+/// <param name="Name">The name by which applications refer to the database.</param>
+/// <param name="Id">The ID used in the file name, assigned from 1 in order of creation.</param>
 /// <param name="PageSize">The page size in bytes, which never changes.</param>
 internal sealed record PageDatabase(string Name, int Id, int PageSize)
 {

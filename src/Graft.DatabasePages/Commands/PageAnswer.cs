@@ -8,8 +8,7 @@ namespace Graft.DatabasePages;
 internal readonly record struct PageAnswer(PageVerdict Verdict, string Reason = "")
 {
     /// <summary>
-    /// Whether the rejection discarded earlier parts of the same transaction. Not encoded; only the local copy needs
-    /// it.
+    /// Whether the rejection discarded earlier parts of the same transaction. Not encoded, because only this node's journal needs the flag.
     /// </summary>
     internal bool IsDropped { get; init; }
 
@@ -26,6 +25,6 @@ internal readonly record struct PageAnswer(PageVerdict Verdict, string Reason = 
 
     internal static PageAnswer Read(ReadOnlySpan<byte> from) =>
         from.Length == 0
-            ? new PageAnswer(PageVerdict.Refused, "The state machine gave no answer.")
+            ? new PageAnswer(PageVerdict.Refused, "The state machine returned an empty result.")
             : new PageAnswer((PageVerdict)from[0], Encoding.UTF8.GetString(from[1..]));
 }

@@ -5,7 +5,7 @@ namespace Graft.DatabasePages;
 
 /// <summary>An entry of the page log.</summary>
 /// <param name="Kind">The kind of command.</param>
-/// <param name="Run">The run that it belongs to, or zero if it begins a run.</param>
+/// <param name="Run">The run that the command belongs to, or zero for the command that begins a run.</param>
 /// <param name="Database">The name of the database.</param>
 /// <param name="Number">The transaction number, which increases within a run and database.</param>
 /// <param name="Part">The number of earlier parts of the transaction.</param>
@@ -70,7 +70,7 @@ internal readonly record struct PageCommand(
         return bytes;
     }
 
-    /// <summary>Returns whether a command carries no pages and may discard earlier ones.</summary>
+    /// <summary>Returns whether a command carries no pages and may discard the parts of incomplete transactions.</summary>
     internal static bool FreesSpace(ReadOnlySpan<byte> command) =>
         command.Length is >= BeginRunBytes and <= HeadBytes + NameBytesMax + PageSet.HeadBytes
         && command[0] == Version

@@ -9,7 +9,7 @@ internal enum PageCommandKind : byte
     /// <summary>Some pages of a transaction. They take effect only when it commits.</summary>
     Part = 2,
 
-    /// <summary>The last pages of a transaction, which commit it.</summary>
+    /// <summary>The last pages of a transaction. This command commits the transaction.</summary>
     Commit = 3,
 
     /// <summary>Discards the parts of a transaction that will never commit.</summary>

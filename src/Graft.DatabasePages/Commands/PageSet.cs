@@ -10,7 +10,7 @@ namespace Graft.DatabasePages;
 /// </summary>
 /// <remarks>The encoding is: count, compression, page numbers, pages. See docs/internals/pages.md.</remarks>
 /// <param name="Numbers">
-/// The page numbers, four bytes each, little-endian, in page order. If a number repeats, the later page wins.
+/// The page numbers, four bytes each, little-endian, in the same order as the pages. If a number repeats, the later page wins.
 /// </param>
 /// <param name="Pages">The pages, compressed according to <paramref name="Packing"/>.</param>
 /// <param name="Packing">The compression.</param>
@@ -28,7 +28,7 @@ internal readonly record struct PageSet(ReadOnlyMemory<byte> Numbers, ReadOnlyMe
     internal int Count => Numbers.Length / sizeof(uint);
 
     /// <summary>Gets the page number at an index in the set.</summary>
-    internal uint this[int place] => BinaryPrimitives.ReadUInt32LittleEndian(Numbers.Span[(place * sizeof(uint))..]);
+    internal uint this[int index] => BinaryPrimitives.ReadUInt32LittleEndian(Numbers.Span[(index * sizeof(uint))..]);
 
     /// <summary>Returns the maximum encoded size of a set with the given page count and page size.</summary>
     internal static int SizeMax(int count, int pageSize) => HeadBytes + (count * (sizeof(uint) + pageSize));
@@ -50,13 +50,13 @@ internal readonly record struct PageSet(ReadOnlyMemory<byte> Numbers, ReadOnlyMe
 
         // Limit the output to the input's size. If the compressed form does not fit, store the pages uncompressed.
         Span<byte> rest = to.Slice(at, pages.Length);
-        bool isFew = pages.Length <= SnappyBytesMax;
-        bool fits = isFew
+        bool useSnappy = pages.Length <= SnappyBytesMax;
+        bool fits = useSnappy
             ? Snappy.TryCompress(pages, rest, out int written)
             : BrotliEncoder.TryCompress(pages, rest, out written, Quality, WindowBits);
         if (fits && written < pages.Length)
         {
-            to[4] = (byte)(isFew ? PagePacking.Snappy : PagePacking.Brotli);
+            to[4] = (byte)(useSnappy ? PagePacking.Snappy : PagePacking.Brotli);
             return at + written;
         }
 

@@ -2,7 +2,7 @@ using Graft.Storage;
 
 namespace Graft.DatabasePages;
 
-/// <summary>Reads that continue until the buffer is full.</summary>
+/// <summary>Helpers for reading whole buffers from a file.</summary>
 internal static class FileBytes
 {
     /// <summary>Fills the buffer, using zeros past the end of the file.</summary>

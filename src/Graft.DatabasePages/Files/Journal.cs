@@ -19,7 +19,7 @@ internal sealed class Journal : IDisposable
 
     private readonly List<ReadOnlyMemory<byte>> _pieces = [];
 
-    // Copies of unwritten records. They precede those in _pieces.
+    // Copies of unwritten records, made by TryKeep. They precede the records in _pieces.
     private readonly ArrayBufferWriter<byte> _kept = new();
     private readonly Lock _flushing = new();
     private long _flushed;
@@ -41,7 +41,7 @@ internal sealed class Journal : IDisposable
     /// <summary>Starts a new, empty journal.</summary>
     internal static Journal Begin(ulong number, IDiskFile file) => new(number, file, 0, Seed(number));
 
-    /// <summary>Reopens a journal for appending after its last commit. Returns null if it has none.</summary>
+    /// <summary>Reopens a journal for appending after the last commit. Returns null if the journal contains no committed state.</summary>
     internal static Journal? Resume(ulong number, IDiskFile file)
     {
         var reader = new JournalReader(number, file, file.Length);
@@ -115,7 +115,7 @@ internal sealed class Journal : IDisposable
         Length += bytes;
         if (Length - _writebackOffset >= 4 << 20)
         {
-            // Start writeback early, so that a later fsync has less to wait for.
+            // Start writeback early, so that a later fsync is faster.
             File.BeginFlush(_writebackOffset, Length - _writebackOffset);
             _writebackOffset = Length;
         }

@@ -3,9 +3,9 @@ using Graft.Consensus;
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// The first record of a journal: the state at its start, including the rows that the node stores with it.
+/// The first record of a journal: the initial state, including the node's own rows (see <see cref="NodeRows"/>).
 /// </summary>
-/// <param name="Generation">The generation of the database files. A restored state has a new one.</param>
+/// <param name="Generation">The generation of the database files. Restoring a snapshot starts a new generation.</param>
 /// <param name="Applied">The last log entry included in the state.</param>
 /// <param name="Run">The latest run.</param>
 /// <param name="Databases">The databases at that point.</param>

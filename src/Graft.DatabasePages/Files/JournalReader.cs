@@ -21,7 +21,7 @@ internal sealed class JournalReader(ulong number, IDiskFile file, long end)
     /// <summary>Reads the next record.</summary>
     /// <param name="kind">The kind of record.</param>
     /// <param name="record">The record's bytes, valid until the next call.</param>
-    /// <returns>False if there is no further complete, valid record.</returns>
+    /// <returns>False if no further complete, valid record exists.</returns>
     internal bool TryRead(out RecordKind kind, out ReadOnlyMemory<byte> record)
     {
         Span<byte> head = stackalloc byte[Journal.RecordHeadBytes];

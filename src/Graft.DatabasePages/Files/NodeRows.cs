@@ -1,6 +1,6 @@
 namespace Graft.DatabasePages;
 
-/// <summary>The rows that a node stores with the state, as of the last commit.</summary>
+/// <summary>The key-value rows that the node stores together with the state machine's data, as of the last commit.</summary>
 internal sealed class NodeRows
 {
     private readonly SortedDictionary<string, StateRow> _rows = new(StringComparer.Ordinal);
@@ -20,7 +20,7 @@ internal sealed class NodeRows
             string key = Convert.ToHexString(row.Key.Span);
             if (row.Value is { } value)
             {
-                // Copy the bytes, because the node's buffers are valid only during its call.
+                // Copy the bytes, because the node's buffers are valid only during this call.
                 _rows[key] = new StateRow(row.Key.ToArray(), value.ToArray());
             }
             else

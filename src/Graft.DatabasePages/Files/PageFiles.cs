@@ -3,8 +3,8 @@ using Graft.Storage;
 
 namespace Graft.DatabasePages;
 
-/// <summary>Names, opens and cleans up the files of a state.</summary>
-/// <param name="disk">The disk, rooted at the state's directory.</param>
+/// <summary>Names, opens and cleans up the journals and database files of this node's copy.</summary>
+/// <param name="disk">The disk, rooted at the copy's directory.</param>
 internal sealed class PageFiles(IDisk disk)
 {
     private const string JournalPrefix = "journal-";

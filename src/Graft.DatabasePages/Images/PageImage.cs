@@ -15,7 +15,7 @@ internal sealed class PageImage : IDisposable
     /// <param name="run">The latest run.</param>
     /// <param name="databases">The databases.</param>
     /// <param name="journals">The journals whose pages are not yet in the database files, oldest first.</param>
-    /// <param name="files">The database files, by id. A database that exists only in journals has none.</param>
+    /// <param name="files">The database files, by ID. A database that exists only in journals has none.</param>
     /// <param name="disposed">Called when the image is disposed.</param>
     internal PageImage(
         LastRun run,
@@ -45,7 +45,7 @@ internal sealed class PageImage : IDisposable
         _disposed(this);
     }
 
-    /// <summary>Visits each page within the size of its database once, in no particular order.</summary>
+    /// <summary>Visits each page of each database once, in no particular order. Pages beyond a database's size are skipped.</summary>
     /// <param name="visit">Receives the pages.</param>
     /// <param name="pause">Throttles reading, given the number of bytes read. Null for no throttling.</param>
     /// <param name="cancellation">Cancels the operation.</param>

@@ -8,7 +8,7 @@ namespace Graft.DatabasePages;
 /// <remarks>Built from the journals on demand, so that applying a command only has to append it.</remarks>
 internal sealed class PageMap
 {
-    // The bits for a page's index within its record. No command has that many pages.
+    // The number of bits for a page's index within a record. Every command has far fewer than 2^24 pages.
     private const int PlaceBits = 24;
 
     private readonly PageCatalog _catalog = new();
@@ -69,7 +69,7 @@ internal sealed class PageMap
                 pages = pages.Length < bytes ? new byte[bytes] : pages;
                 if (!command.Pages.TryUnpack(pages.AsSpan(0, bytes)))
                 {
-                    throw new InvalidDataException("Pages that could be unpacked when they came can't be any more.");
+                    throw new InvalidDataException("The page journal is corrupt: pages that were valid when written can no longer be decompressed.");
                 }
 
                 PageDatabase database = _catalog.Databases[command.Database];
@@ -103,7 +103,7 @@ internal sealed class PageMap
 
     private static long PlaceOf(long record, int place) => (record << PlaceBits) | (uint)place;
 
-    private void ForEachCommand(Action<PageCommand, long, ReadOnlyMemory<byte>> take, CancellationToken cancellation)
+    private void ForEachCommand(Action<PageCommand, long, ReadOnlyMemory<byte>> visit, CancellationToken cancellation)
     {
         long record = 0;
         for (int i = 0; i < _journals.Count; i++)
@@ -116,7 +116,7 @@ internal sealed class PageMap
                 record++;
                 if (kind == RecordKind.Command && PageCommand.TryRead(bytes[sizeof(ulong)..]) is { } command)
                 {
-                    take(command, record, bytes[sizeof(ulong)..]);
+                    visit(command, record, bytes[sizeof(ulong)..]);
                 }
                 else if (kind == RecordKind.Head && i == 0 && _layers.Count == 0)
                 {
@@ -126,7 +126,7 @@ internal sealed class PageMap
 
             if (reader.Position != length)
             {
-                throw new InvalidDataException($"Journal {number} can't be read behind byte {reader.Position}.");
+                throw new InvalidDataException($"Page journal {number} is corrupt or truncated at offset {reader.Position}.");
             }
         }
     }

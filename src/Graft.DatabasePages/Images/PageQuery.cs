@@ -17,20 +17,20 @@ internal static class PageQuery
         CancellationToken cancellation
     )
     {
-        using var answer = new MemoryStream();
+        using var response = new MemoryStream();
         if (query.IsEmpty)
         {
-            using var writer = new BinaryWriter(answer);
+            using var writer = new BinaryWriter(response);
             JournalHead.WriteCatalog(writer, image.Run, image.Databases);
-            return answer.ToArray();
+            return response.ToArray();
         }
 
         string name = Encoding.UTF8.GetString(query.Span);
-        PageDatabase? asked = image.Databases.FirstOrDefault(database => database.Name == name);
-        long bytes = (asked?.Size ?? 0L) * (asked?.PageSize ?? 0);
+        PageDatabase? requested = image.Databases.FirstOrDefault(database => database.Name == name);
+        long bytes = (requested?.Size ?? 0L) * (requested?.PageSize ?? 0);
         if (bytes > BytesMax)
         {
-            throw new InvalidOperationException($"'{name}' has {bytes} bytes, and an answer up to {BytesMax}.");
+            throw new InvalidOperationException($"Database '{name}' is too large to return in a query: {bytes} bytes, but the limit is {BytesMax}.");
         }
 
         byte[] head = new byte[sizeof(ulong)];
@@ -39,7 +39,7 @@ internal static class PageQuery
         await image.ForEachAsync(
             (database, number, page) =>
             {
-                if (database == asked)
+                if (database == requested)
                 {
                     page.CopyTo(pages.AsSpan((int)(number - 1) * page.Length));
                 }

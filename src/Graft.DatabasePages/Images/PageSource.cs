@@ -5,8 +5,7 @@ namespace Graft.DatabasePages;
 /// <summary>The databases as of the start of a run, from which the application's files are created.</summary>
 /// <param name="image">The databases.</param>
 /// <param name="locate">
-/// Returns the path of a database's file in the real file system, or null if it is not there or exists only in
-/// journals.
+/// Returns the path of a database's file in the real file system. Returns null if the copy is on another kind of disk, or the database exists only in journals.
 /// </param>
 internal sealed class PageSource(PageImage image, Func<PageDatabase, string?> locate) : IDisposable
 {
@@ -28,7 +27,7 @@ internal sealed class PageSource(PageImage image, Func<PageDatabase, string?> lo
     /// <param name="database">The name of the database.</param>
     /// <param name="path">The path at which the application expects the file.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    /// <returns>False if the log has no such database, in which case no file remains at the path.</returns>
+    /// <returns>False if the log contains no such database, in which case no file remains at the path.</returns>
     /// <exception cref="IOException">The file could not be created.</exception>
     /// <exception cref="DiskException">The file could not be created.</exception>
     internal bool MakeFile(string database, string path, CancellationToken cancellation)

@@ -7,7 +7,7 @@ namespace Graft.DatabasePages;
 /// <summary>Runs one task at a time on a background thread, or inline in a simulation.</summary>
 internal sealed class BackgroundWork(string name, bool inline) : IDisposable
 {
-    private CancellationTokenSource? _ending;
+    private CancellationTokenSource? _cancellation;
     private Thread? _thread;
     private ExceptionDispatchInfo? _failure;
     private volatile bool _isBusy;
@@ -24,20 +24,20 @@ internal sealed class BackgroundWork(string name, bool inline) : IDisposable
             return;
         }
 
-        var ending = new CancellationTokenSource();
-        _ending = ending;
+        var source = new CancellationTokenSource();
+        _cancellation = source;
         _isBusy = true;
-        _thread = new Thread(() => Run(work, ending.Token)) { Name = name, IsBackground = true };
+        _thread = new Thread(() => Run(work, source.Token)) { Name = name, IsBackground = true };
         _thread.UnsafeStart();
     }
 
     /// <summary>Cancels the running task and waits for it to exit.</summary>
     internal void Stop()
     {
-        _ending?.Cancel();
+        _cancellation?.Cancel();
         _thread?.Join();
-        _ending?.Dispose();
-        (_ending, _thread) = (null, null);
+        _cancellation?.Dispose();
+        (_cancellation, _thread) = (null, null);
     }
 
     /// <summary>Rethrows the exception of a failed task, if any.</summary>

@@ -17,6 +17,6 @@ internal sealed record PageOptions
     /// <summary>The journal size, in bytes, at which its pages are moved into the database files.</summary>
     internal long JournalBytesMax { get; init; } = 64 << 20;
 
-    /// <summary>The rate limit for reading the copy to compare it with other nodes.</summary>
+    /// <summary>The read rate limit for computing the digest that is compared with other nodes.</summary>
     internal long DigestBytesPerSecond { get; init; } = 64 << 20;
 }

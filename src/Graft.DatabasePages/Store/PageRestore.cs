@@ -8,7 +8,7 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
 {
     private const int SetBytesMax = 8 << 20;
 
-    // Any number works, because only the process that wrote the file reads it.
+    // The journal number that seeds the checksums of the parts file. Any number works, because only the process that wrote the file reads it.
     private const ulong PartsNumber = 0;
 
     private long _partsLength;
@@ -27,7 +27,7 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
         using var reader = new BinaryReader(from, System.Text.Encoding.UTF8, leaveOpen: true);
         if (reader.ReadUInt32() != PageSnapshot.Magic)
         {
-            throw new InvalidDataException("The snapshot has something else than the pages of databases.");
+            throw new InvalidDataException("The snapshot is not a snapshot of database pages (wrong magic number).");
         }
 
         (Run, Databases) = JournalHead.ReadCatalog(reader);
@@ -52,7 +52,7 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
                 int length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(sizeof(int)));
                 if (length is < 0 or > SetBytesMax || !opened.TryGetValue(id, out (PageDatabase, IDiskFile) to))
                 {
-                    throw new InvalidDataException($"The snapshot has {length} bytes of pages of a database {id}.");
+                    throw new InvalidDataException($"The snapshot is corrupt: a page set has an invalid length ({length} bytes) or an unknown database ID ({id}).");
                 }
 
                 byte[] set = new byte[length];
@@ -88,7 +88,7 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
 
         if (reader.Position != _partsLength)
         {
-            throw new InvalidDataException("The parts of a transaction can't be read that came with a snapshot.");
+            throw new InvalidDataException("Failed to read the incomplete transactions that were restored from a snapshot: the temporary file is corrupt or truncated.");
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
 
                 if (length is < 0 or > SetBytesMax)
                 {
-                    throw new InvalidDataException($"The snapshot has a part of a transaction of {length} bytes.");
+                    throw new InvalidDataException($"The snapshot is corrupt: a transaction part has an invalid length ({length} bytes).");
                 }
 
                 byte[] part = new byte[length];
@@ -140,18 +140,18 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
     {
         byte[] pages = [];
         if (
-            PageSet.TryRead(set) is not { } known
-            || !known.TryUnpack(pages = new byte[known.Count * database.PageSize])
+            PageSet.TryRead(set) is not { } pageSet
+            || !pageSet.TryUnpack(pages = new byte[pageSet.Count * database.PageSize])
         )
         {
-            throw new InvalidDataException($"The snapshot has pages of '{database.Name}' that can't be unpacked.");
+            throw new InvalidDataException($"The snapshot is corrupt: pages of database '{database.Name}' cannot be decompressed.");
         }
 
-        for (int place = 0; place < known.Count; place++)
+        for (int place = 0; place < pageSet.Count; place++)
         {
             file.Write(
                 pages.AsSpan(place * database.PageSize, database.PageSize),
-                (long)(known[place] - 1) * database.PageSize
+                (long)(pageSet[place] - 1) * database.PageSize
             );
         }
     }

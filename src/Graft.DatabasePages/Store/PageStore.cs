@@ -15,7 +15,7 @@ namespace Graft.DatabasePages;
 /// </remarks>
 internal sealed class PageStore : IDisposable
 {
-    // Above this size, copying costs more than writing.
+    // The limit on buffered journal records. Above this size, copying them to a buffer costs more than writing them.
     private const int KeptBytesMax = 128 << 10;
 
     private readonly PageFiles _files;
@@ -47,7 +47,7 @@ internal sealed class PageStore : IDisposable
     /// </summary>
     internal bool IsDiscarded { get; private set; }
 
-    private Journal Current => _journal ?? throw new InvalidOperationException("The copy isn't open.");
+    private Journal Current => _journal ?? throw new InvalidOperationException("The page store is not open.");
 
     /// <summary>Opens the existing state or creates an empty one.</summary>
     /// <returns>The node's rows, or none if there was no state.</returns>
@@ -92,9 +92,9 @@ internal sealed class PageStore : IDisposable
     /// <summary>Adds an accepted command to the next commit.</summary>
     internal void Add(LogIndex index, ReadOnlyMemory<byte> command)
     {
-        byte[] place = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(place, index.Value);
-        Current.Add(RecordKind.Command, place, command);
+        byte[] indexBytes = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(indexBytes, index.Value);
+        Current.Add(RecordKind.Command, indexBytes, command);
     }
 
     /// <summary>Defers the commit until more commands arrive, if few bytes were added since the last one.</summary>
@@ -225,7 +225,7 @@ internal sealed class PageStore : IDisposable
         _journal?.Dispose();
     }
 
-    // A crash may have truncated the previous journal. This journal then starts after lost data and cannot be used.
+    // A crash may have truncated the previous journal. The given journal then starts after lost data and cannot be used.
     private bool TryResume(ulong number)
     {
         IDiskFile file = _files.OpenJournal(number);
@@ -313,7 +313,7 @@ internal sealed class PageStore : IDisposable
         }
     }
 
-    // An image that predates the end of a journal must not see the later pages in the database files.
+    // Whether an open image prevents moving a journal's pages. An image captured before the end of the journal must not see the later pages in the database files.
     private bool IsNeeded(Journal journal)
     {
         lock (_gate)
@@ -360,7 +360,7 @@ internal sealed class PageStore : IDisposable
         {
             flush();
         }
-        catch (DiskException failed) when (failed.Operation.Contains("flush", StringComparison.OrdinalIgnoreCase))
+        catch (DiskException exception) when (exception.Operation.Contains("flush", StringComparison.OrdinalIgnoreCase))
         {
             DiscardState();
             throw;

@@ -10,8 +10,7 @@ internal interface IPageWriter
     bool IsLeader { get; }
 
     /// <summary>
-    /// Commits a command under this node's leadership, without forwarding it or holding it for a future leader. The
-    /// bytes must not be modified afterwards.
+    /// Commits a command only if this node is the leader. The command is neither forwarded nor held for a future leader. The bytes must not be modified afterwards.
     /// </summary>
     /// <inheritdoc cref="GraftGroup.WriteAsync" path="/exception"/>
     ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);

@@ -3,7 +3,7 @@ namespace Graft.DatabasePages;
 /// <summary>
 /// Streams a transaction to the log. Uses only as much memory as one part, however large the transaction is.
 /// </summary>
-internal sealed class PageCommit(PageLog log, PageCommand command, CancellationToken over)
+internal sealed class PageCommit(PageLog log, PageCommand command, CancellationToken runCancellation)
 {
     private PageCommand _next = command;
 
@@ -30,7 +30,7 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
                 isLast
             );
             sent += count;
-            (PageOutcome outcome, Reason) = await log.SendAsync(bytes, over);
+            (PageOutcome outcome, Reason) = await log.SendAsync(bytes, runCancellation);
             _next = _next with { Part = _next.Part + 1 };
             if (outcome == PageOutcome.Refused && _next.Part > 1)
             {
@@ -46,7 +46,7 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
         return PageOutcome.Done;
     }
 
-    /// <summary>Abandons the transaction, for example because the application exited partway through it.</summary>
+    /// <summary>Abandons the transaction, for example because the application exited in the middle of a commit.</summary>
     internal async ValueTask<PageOutcome> DropAsync()
     {
         if (_next.Part == 0)
@@ -54,7 +54,7 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
             return PageOutcome.Done;
         }
 
-        return (await log.SendAsync(_next.EncodeDrop(), over)).Outcome;
+        return (await log.SendAsync(_next.EncodeDrop(), runCancellation)).Outcome;
     }
 
     // Encodes as many pages as fit in a command. The compressed size is unknown in advance, so try all pages first and
@@ -66,13 +66,13 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
     )
     {
         int head = PageCommand.HeadSize(_next.Database);
-        int room = log.Writer.CommandBytesMax;
-        int sure = Math.Max(1, (room - head - PageSet.HeadBytes) / (sizeof(uint) + _next.PageSize));
-        for (int count = numbers.Length; ; count = sure)
+        int maxBytes = log.Writer.CommandBytesMax;
+        int safeCount = Math.Max(1, (maxBytes - head - PageSet.HeadBytes) / (sizeof(uint) + _next.PageSize));
+        for (int count = numbers.Length; ; count = safeCount)
         {
             byte[] bytes = new byte[head + PageSet.SizeMax(count, _next.PageSize)];
             int length = head + PageSet.Write(numbers[..count], pages[..(count * _next.PageSize)], bytes.AsSpan(head));
-            if (length <= room || count <= sure)
+            if (length <= maxBytes || count <= safeCount)
             {
                 bool isEnd = isLast && count == numbers.Length;
                 (_next with { Kind = isEnd ? PageCommandKind.Commit : PageCommandKind.Part }).WriteHead(bytes);

@@ -10,8 +10,8 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     internal IPageWriter Writer => writer;
 
     /// <summary>Begins a run, which fences off further commands from earlier runs on any node.</summary>
-    /// <param name="cancellation">Cancelled when this node loses leadership.</param>
-    /// <returns>The run. Its application may now be started on files created by <see cref="PageSource"/>.</returns>
+    /// <param name="cancellation">Canceled when this node loses leadership.</param>
+    /// <returns>The run. The application may now be started on files created by <see cref="PageSource"/>.</returns>
     /// <inheritdoc cref="GraftGroup.WriteAsync" path="/exception"/>
     internal async ValueTask<PageRun> BeginRunAsync(CancellationToken cancellation)
     {
@@ -32,30 +32,30 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             {
                 return Read(await writer.WriteAsync(command, cancellation));
             }
-            catch (OverloadedException busy)
+            catch (OverloadedException overloaded)
             {
-                pause = busy.RetryAfter;
+                pause = overloaded.RetryAfter;
             }
-            catch (RejectedException refused) when (refused.Reason is RejectReason.DiskFull or RejectReason.TooLarge)
+            catch (RejectedException rejection) when (rejection.Reason is RejectReason.DiskFull or RejectReason.TooLarge)
             {
-                return (PageOutcome.Refused, refused.Message);
+                return (PageOutcome.Refused, rejection.Message);
             }
-            catch (RejectedException refused) when (refused.Reason == RejectReason.NotLeader && writer.IsLeader)
+            catch (RejectedException rejection) when (rejection.Reason == RejectReason.NotLeader && writer.IsLeader)
             {
                 // A leadership transfer is in progress and may yet fail. The command is not in the log, so retry.
             }
-            catch (Exception over) when (over is GraftException or ApplyHaltedException or OperationCanceledException)
+            catch (Exception exception) when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
             {
-                return (PageOutcome.RunIsOver, over.Message);
+                return (PageOutcome.RunIsOver, exception.Message);
             }
 
             try
             {
                 await Task.Delay(pause, time, cancellation);
             }
-            catch (OperationCanceledException over)
+            catch (OperationCanceledException exception)
             {
-                return (PageOutcome.RunIsOver, over.Message);
+                return (PageOutcome.RunIsOver, exception.Message);
             }
         }
     }
@@ -73,16 +73,16 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
                 {
                     return Read(await writer.ForwardAsync(command, cancellation)).Outcome;
                 }
-                catch (OverloadedException busy)
+                catch (OverloadedException overloaded)
                 {
-                    pause = busy.RetryAfter;
+                    pause = overloaded.RetryAfter;
                 }
                 catch (UnknownOutcomeException)
                 {
                     // EndRun is idempotent, so retry.
                 }
-                catch (RejectedException refused)
-                    when (refused.Reason
+                catch (RejectedException rejection)
+                    when (rejection.Reason
                             is RejectReason.NotLeader
                                 or RejectReason.NoLeader
                                 or RejectReason.NoQuorum
@@ -91,13 +91,13 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
                                 or RejectReason.DiskFull
                     )
                 {
-                    // There is no leader yet, or the cluster cannot write. Retry.
+                    // The cluster has no leader yet, or cannot accept writes. Retry.
                 }
 
                 await Task.Delay(pause, time, cancellation);
             }
         }
-        catch (Exception over) when (over is GraftException or OperationCanceledException)
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {
             return PageOutcome.RunIsOver;
         }
@@ -105,15 +105,15 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
 
     private static (PageOutcome Outcome, string Reason) Read(WriteResult written)
     {
-        var answer = PageAnswer.Read(written.Answer.Span);
+        var result = PageAnswer.Read(written.Answer.Span);
         return (
-            answer.Verdict switch
+            result.Verdict switch
             {
                 PageVerdict.Done => PageOutcome.Done,
                 PageVerdict.RunIsOver => PageOutcome.RunIsOver,
                 _ => PageOutcome.Refused,
             },
-            answer.Reason
+            result.Reason
         );
     }
 }

@@ -3,14 +3,14 @@ using System.Buffers;
 namespace Graft.Network;
 
 /// <summary>
-/// The server side of an RPC connection. Starts each request and sends each response as soon as it is ready.
+/// The server side of an RPC connection. Runs requests concurrently and sends each response as soon as it is ready.
 /// </summary>
 #pragma warning disable CA1001 // RunAsync disposes the timer after the connection closes.
 internal sealed class CallServer
 #pragma warning restore CA1001
 {
-    // The budget held by a response that has no admitted request. No real request has size zero, because its header
-    // counts.
+    // The reservation size of a queued rejection, whose request was never admitted to the budgets. A real request never
+    // has size zero, because the request header counts.
     private const int Nothing = 0;
 
     private readonly Endpoint _endpoint;
@@ -41,7 +41,7 @@ internal sealed class CallServer
 
     private CallReply Overloaded => new(CallStatus.Overloaded, default, _options.OverloadedRetryAfter);
 
-    /// <returns>The error that closed the connection, or null if the caller closed it normally.</returns>
+    /// <returns>The error that closed the connection, or null if the caller disconnected normally.</returns>
     internal async Task<string?> RunAsync(FrameReader reader)
     {
         Task<string?> writing = _outbox.RunAsync(_connection.Output);
@@ -74,10 +74,11 @@ internal sealed class CallServer
         await writing;
         await _deadlines.DisposeAsync();
 
-        // A caller disconnects once it has its responses, and the OS may report that as a reset, so a lost connection
-        // is not an error.
+        // A caller disconnects after receiving the last response, and the OS may report that as a reset, so a lost
+        // connection is not an error.
         return isSilent
-            ? $"Nothing was heard, or nothing read, for {_options.SilenceMax.TotalSeconds:0.###} s."
+            ? "The connection timed out: the caller sent no data, or read no data, for "
+                + $"{_options.SilenceMax.TotalSeconds:0.###} s."
             : error ?? (reader.IsLost ? null : reader.Error);
     }
 
@@ -91,14 +92,14 @@ internal sealed class CallServer
                 _outbox.TryAdd(FrameType.Pong, id);
                 return null;
             case FrameType.Request when reader.IsDiscarded:
-                return Reject(id, "Too many long requests were coming at a time; one more was turned away.");
+                return Reject(id, "A request was rejected because too many large requests are being received at once.");
             case FrameType.Request:
                 return Begin(id, reader.Body);
             case FrameType.Cancel:
                 Cancel(id);
                 return null;
             default:
-                return $"It sent a frame of type {reader.Header.Type} on a call connection.";
+                return $"The caller sent an unexpected frame of type {reader.Header.Type} on a call connection.";
         }
     }
 
@@ -114,13 +115,13 @@ internal sealed class CallServer
             )
         )
         {
-            return "It sent a request that can't be read.";
+            return "The caller sent a malformed request.";
         }
 
         int size = (int)body.Length;
         if (!TryEnter(size))
         {
-            return Reject(id, "Too many requests are in work; one more was turned away.");
+            return Reject(id, "A request was rejected because too many requests are in flight.");
         }
 
         Block block = _endpoint.CallPool.Open(size);
@@ -146,7 +147,7 @@ internal sealed class CallServer
             call.Cancellation.Dispose();
             block.Release();
             Leave(size);
-            return $"It sent a second request {id} while the first is in work.";
+            return $"The caller reused request ID {id} while the first request with that ID was still in flight.";
         }
 
         call.Task = ServeAsync(call, request, block);
@@ -162,7 +163,8 @@ internal sealed class CallServer
             if (reply.Body.Length > WireLimits.CallBodyBytesMax)
             {
                 throw new InvalidOperationException(
-                    $"An answer of {reply.Body.Length} bytes is longer than {WireLimits.CallBodyBytesMax}."
+                    $"The response is {reply.Body.Length} bytes long, which exceeds the limit of "
+                        + $"{WireLimits.CallBodyBytesMax} bytes."
                 );
             }
         }
@@ -170,7 +172,7 @@ internal sealed class CallServer
         {
             reply = new CallReply(CallStatus.DeadlineExceeded, default);
         }
-        // A handler's exception affects only its request. It is reported to the caller and the operator.
+        // An exception from a handler fails only that request. The failure is reported to the caller and logged.
 #pragma warning disable CA1031
         catch (Exception exception)
 #pragma warning restore CA1031
@@ -202,9 +204,9 @@ internal sealed class CallServer
         }
     }
 
-    private string? Reject(ulong id, string why)
+    private string? Reject(ulong id, string reason)
     {
-        ReportOverload(why);
+        ReportOverload(reason);
         lock (_gate)
         {
             if (!TrySend(id, Overloaded))
@@ -213,7 +215,7 @@ internal sealed class CallServer
                 // that accumulates this many is not reading.
                 if (_responses.Count >= _options.CallsMax)
                 {
-                    return "It asks and doesn't read the answers.";
+                    return "The caller keeps sending requests without reading the responses.";
                 }
 
                 _responses.Enqueue((id, Overloaded, Nothing));
@@ -223,8 +225,8 @@ internal sealed class CallServer
         return null;
     }
 
-    // Returns whether the request's budget can be released, which is when the response was sent, was discarded, or
-    // holds its own reservation.
+    // Returns whether the request's reservation can be released now. That is the case if the response was sent, was
+    // discarded, or was queued under a separate reservation.
     private bool TryRespond(ulong id, CallReply reply, int held)
     {
         lock (_gate)
@@ -234,8 +236,8 @@ internal sealed class CallServer
                 return true;
             }
 
-            // A caller that is merely on a slow link must get its response, so queue it. The idle timeout disconnects a
-            // caller that does not read at all. Until then, its queued responses count against the same budgets as its
+            // Queue the response, because the caller may merely be on a slow link. The idle timeout disconnects a
+            // caller that does not read at all. Until then, queued responses count against the same budgets as
             // requests.
             if (!reply.Body.IsEmpty && CanEverBeSent(reply) && TryEnter(reply.Body.Length))
             {
@@ -243,25 +245,26 @@ internal sealed class CallServer
                 return true;
             }
 
-            // The replacement may fit right away, and there may be no write in progress whose completion would trigger
-            // sending it.
-            _responses.Enqueue((id, reply.Body.IsEmpty ? reply : InPlaceOf(reply), held));
+            // The response can't be queued, so send a reply without a body instead. Try to send right away: that small
+            // reply may fit now, and there may be no write in progress whose completion would send it later.
+            _responses.Enqueue((id, reply.Body.IsEmpty ? reply : ErrorReplyFor(reply), held));
             SendWaiting();
         }
 
         if (!reply.Body.IsEmpty)
         {
             ReportOverload(
-                $"There was no room for an answer of {reply.Body.Length} bytes, and the caller was told so."
+                $"A response of {reply.Body.Length} bytes could not be queued for sending, so the caller received "
+                    + "an error instead."
             );
         }
 
         return false;
     }
 
-    // Overloaded promises that the request had no effect, which would be false for a write. The writer gets Failed and
-    // can query the outcome.
-    private CallReply InPlaceOf(CallReply reply) =>
+    // Returns the error that replaces a response that can't be queued. Overloaded promises that the request had no
+    // effect, which would be false for a write. A write therefore gets Failed, and the caller can query the outcome.
+    private CallReply ErrorReplyFor(CallReply reply) =>
         reply.ChangedNothing && CanEverBeSent(reply) ? Overloaded : new CallReply(CallStatus.Failed, default);
 
     // A response larger than the whole outbox would block the queue forever.
@@ -273,11 +276,12 @@ internal sealed class CallServer
         lock (_gate)
         {
             while (
-                _responses.TryPeek(out (ulong Id, CallReply Reply, int Held) answer) && TrySend(answer.Id, answer.Reply)
+                _responses.TryPeek(out (ulong Id, CallReply Reply, int Held) response)
+                && TrySend(response.Id, response.Reply)
             )
             {
                 _responses.Dequeue();
-                Leave(answer.Held);
+                Leave(response.Held);
             }
         }
     }
@@ -289,9 +293,9 @@ internal sealed class CallServer
         return _outbox.TryAdd(FrameType.Response, id, head, reply.Body.Span, out _);
     }
 
-    private void ReportOverload(string why) =>
+    private void ReportOverload(string reason) =>
         _endpoint.Host.Happened(
-            new NetworkEvent(NetworkEventKind.CallOverloaded, _connection.RemoteName, _hello.Node, why)
+            new NetworkEvent(NetworkEventKind.CallOverloaded, _connection.RemoteName, _hello.Node, reason)
         );
 
     private void Cancel(ulong id)
@@ -338,13 +342,13 @@ internal sealed class CallServer
 
     private void ExpireCalls(long now)
     {
-        List<ServedCall> late;
+        List<ServedCall> expired;
         lock (_gate)
         {
-            late = _deadlines.FindExpired(_calls.Values, static call => call.Deadline, now);
+            expired = _deadlines.FindExpired(_calls.Values, static call => call.Deadline, now);
         }
 
-        late.ForEach(CancelQuietly);
+        expired.ForEach(CancelQuietly);
     }
 
     // A call that is completing concurrently may already have disposed its token source.

@@ -1,7 +1,8 @@
 namespace Graft.Network;
 
 /// <summary>
-/// Limits each client to three quarters of the in-flight request budget for clients, across all of its connections.
+/// Limits each client, across all of that client's connections, to three quarters of the in-flight request budget that
+/// all clients share.
 /// </summary>
 /// <param name="callsMax">The limit on in-flight requests of all clients.</param>
 /// <param name="bytesMax">The limit on in-flight request bytes of all clients.</param>

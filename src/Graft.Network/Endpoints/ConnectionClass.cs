@@ -1,12 +1,12 @@
 namespace Graft.Network;
 
 /// <summary>
-/// The limit that an accepted connection counts against. Each class has its own limit, so that none can starve the
-/// others.
+/// The limit that an accepted connection counts against. The limits are separate, so that no class of connections can
+/// starve the others.
 /// </summary>
 internal enum ConnectionClass
 {
-    /// <summary>The handshake has not been received yet, or was refused.</summary>
+    /// <summary>A connection whose handshake has not been received yet, or was rejected.</summary>
     Unheard,
 
     /// <summary>A client connection.</summary>

@@ -7,8 +7,8 @@ namespace Graft.Network;
 /// peer.
 /// </summary>
 /// <remarks>
-/// Loops run on the scheduling context that started them: that of <see cref="StartAsync"/> or, for a link, that of the
-/// <see cref="Peer"/> call that created it. In production there is no such context.
+/// Each loop runs on the scheduling context on which it was started: the context of the <see cref="StartAsync"/> call
+/// or, for a link, of the <see cref="Peer"/> call that created the link. In production there is no such context.
 /// </remarks>
 public sealed class Endpoint : IAsyncDisposable
 {
@@ -16,14 +16,14 @@ public sealed class Endpoint : IAsyncDisposable
     private readonly SortedDictionary<NodeId, PeerLink> _links = [];
     private readonly AcceptedConnections _accepted;
     private readonly Acceptor _acceptor;
-    private readonly RpcChannelPool _callLines;
+    private readonly RpcChannelPool _rpcChannels;
     private readonly List<Task> _ended = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly SeededRandom _random;
     private IDisposable? _watching;
     private bool _isDisposed;
 
-    /// <summary>Creates an endpoint. It does not listen or connect yet.</summary>
+    /// <summary>Creates an endpoint, without listening or connecting yet.</summary>
     /// <param name="options">The node's identity and limits.</param>
     /// <param name="network">The transport.</param>
     /// <param name="time">The clock for all timeouts.</param>
@@ -51,19 +51,20 @@ public sealed class Endpoint : IAsyncDisposable
         Snapshots = new SnapshotLimits(options.SnapshotsMax, options.SnapshotBytesPerSecond, time, options.CountWrites);
         _accepted = new AcceptedConnections(this);
         _acceptor = new Acceptor(this, _accepted);
-        _callLines = new RpcChannelPool(this);
+        _rpcChannels = new RpcChannelPool(this);
     }
 
     /// <summary>Gets the listen address, with the actual port.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The endpoint is not listening: it has not been started, or <see cref="EndpointOptions.Listen"/> is null.
+    /// The endpoint is not listening: <see cref="StartAsync"/> has not been called, or
+    /// <see cref="EndpointOptions.Listen"/> is null.
     /// </exception>
     public NodeAddress ListenAddress =>
-        _acceptor.Address ?? throw new InvalidOperationException("The endpoint isn't listening.");
+        _acceptor.Address ?? throw new InvalidOperationException("The endpoint is not listening.");
 
     /// <summary>
-    /// Resolves the address for a call to a node that has no link, returning null if it is unknown. May be invoked on
-    /// any thread. Set it before calling <see cref="StartAsync"/>.
+    /// Resolves the address for a call to a node that has no link, and returns null if the address is unknown. May be
+    /// invoked on any thread. Set this property before calling <see cref="StartAsync"/>.
     /// </summary>
     public Func<NodeId, NodeAddress?>? FindAddress { get; set; }
 
@@ -76,12 +77,13 @@ public sealed class Endpoint : IAsyncDisposable
     internal IEndpointHost Host { get; }
 
     /// <summary>
-    /// The pool for received batches. Its usage counts against <see cref="EndpointOptions.ReceivedBytesMax"/>.
+    /// The buffer pool for received message batches. Buffers in use count against
+    /// <see cref="EndpointOptions.ReceivedBytesMax"/>.
     /// </summary>
     internal BlockPool Pool { get; } = new();
 
     /// <summary>
-    /// The pool for requests. They have a separate budget, so that waiting callers cannot crowd out appends.
+    /// The buffer pool for requests. Requests have a separate budget, so that waiting callers cannot crowd out appends.
     /// </summary>
     internal BlockPool CallPool { get; } = new();
 
@@ -92,8 +94,8 @@ public sealed class Endpoint : IAsyncDisposable
     internal CallShares Shares { get; }
 
     /// <summary>
-    /// The budget for nodes' in-flight requests. Client requests may wait indefinitely and must not block requests that
-    /// nodes forward.
+    /// The budget for nodes' in-flight requests. This is separate from <see cref="Calls"/>, because client requests may
+    /// wait indefinitely and must not block requests that nodes forward.
     /// </summary>
     internal ByteBudget NodeCalls { get; }
 
@@ -106,12 +108,12 @@ public sealed class Endpoint : IAsyncDisposable
     /// <summary>Starts listening if <see cref="EndpointOptions.Listen"/> is set. Call this only once.</summary>
     /// <param name="ct">Cancels the start. The endpoint is then not listening.</param>
     /// <exception cref="IOException">Listening on the address failed.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     /// <exception cref="ObjectDisposedException">The endpoint is disposed.</exception>
     public async ValueTask StartAsync(CancellationToken ct)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        _watching ??= Network.Watch(what => Host.Happened(what));
+        _watching ??= Network.Watch(networkEvent => Host.Happened(networkEvent));
         if (Options.Listen is { } address)
         {
             await _acceptor.ListenAsync(address, ct);
@@ -120,9 +122,9 @@ public sealed class Endpoint : IAsyncDisposable
 
     /// <summary>Serves a connection accepted by another listener, such as a web server that shares its port.</summary>
     /// <param name="connection">
-    /// The connection. The endpoint takes ownership. It is refused if it exceeds the limit for its kind (see
-    /// <see cref="EndpointOptions.ClientConnectionsMax"/> and the related limits), and closed without a handshake if
-    /// the endpoint is disposed.
+    /// The connection, which the endpoint takes ownership of. It is rejected if it would exceed the limit for that type
+    /// of connection (see <see cref="EndpointOptions.ClientConnectionsMax"/> and the related limits). A disposed
+    /// endpoint closes the connection without a handshake.
     /// </param>
     /// <returns>A task that completes when the connection has closed and been disposed.</returns>
     public Task AcceptAsync(IConnection connection)
@@ -135,8 +137,8 @@ public sealed class Endpoint : IAsyncDisposable
     /// <inheritdoc cref="CallConnection.CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, byte,
     /// Action{ReadOnlyMemory{byte}}, CancellationToken)"/>
     /// <param name="node">
-    /// The node to call. Its address comes from <see cref="SetAddress"/> or <see cref="FindAddress"/>. If neither
-    /// provides one, the call fails as not sent.
+    /// The node to call. The address comes from <see cref="SetAddress"/> or <see cref="FindAddress"/>. If neither
+    /// provides one, the call fails without sending the request.
     /// </param>
     /// <param name="method">The method number, as defined by the host.</param>
     /// <param name="group">The target group.</param>
@@ -152,7 +154,7 @@ public sealed class Endpoint : IAsyncDisposable
         TimeSpan timeout,
         byte hops,
         CancellationToken cancellation
-    ) => _callLines.To(node).CallAsync(method, group, body, timeout, hops, cancellation);
+    ) => _rpcChannels.To(node).CallAsync(method, group, body, timeout, hops, cancellation);
 
     /// <summary>
     /// Gets or creates the link to a node. Once created, the link keeps a connection open. Thread-safe.
@@ -168,7 +170,7 @@ public sealed class Endpoint : IAsyncDisposable
     {
         if (node == Options.Node)
         {
-            throw new ArgumentException($"{node} is this node, and no peer of itself.", nameof(node));
+            throw new ArgumentException($"{node} is the local node. A peer must be a different node.", nameof(node));
         }
 
         PeerLink link;
@@ -186,9 +188,9 @@ public sealed class Endpoint : IAsyncDisposable
 
         // Set the address first, so that Start begins the first attempt and messages are queued from then on. A dropped
         // message, such as a new leader's first append, would not be resent until the next heartbeat.
-        if (address is { } place)
+        if (address is { } initialAddress)
         {
-            link.SetAddress(place);
+            link.SetAddress(initialAddress);
         }
 
         link.Start();
@@ -196,8 +198,8 @@ public sealed class Endpoint : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sets a node's address and creates a link to it if needed. The latest address is used from the next connection
-    /// attempt on, and any backoff delay is cut short. Thread-safe.
+    /// Sets a node's address, and creates a link to the node if needed. The latest address is used from the next
+    /// connection attempt on, and any backoff delay is cut short. Thread-safe.
     /// </summary>
     /// <param name="node">The node. The call is ignored for the local node.</param>
     /// <param name="address">The node's address.</param>
@@ -216,7 +218,7 @@ public sealed class Endpoint : IAsyncDisposable
     /// </summary>
     public void Forget(NodeId node)
     {
-        Task calls = _callLines.ForgetAsync(node);
+        Task calls = _rpcChannels.ForgetAsync(node);
         PeerReceiver? receiver = _accepted.FindReceiver(node);
         PeerLink? link;
         lock (_gate)
@@ -262,8 +264,8 @@ public sealed class Endpoint : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asks the host to re-authorize all inbound connections and closes those that it now refuses. The remote sides
-    /// learn the reason when they reconnect.
+    /// Asks the host to re-authorize all inbound connections, and closes the ones that the host now rejects. The remote
+    /// sides learn the reason when they reconnect.
     /// </summary>
     /// <remarks>
     /// After this method returns, no further messages from the closed connections are delivered. Thread-safe, but must
@@ -298,8 +300,8 @@ public sealed class Endpoint : IAsyncDisposable
     /// immediately without waiting.
     /// </summary>
     /// <remarks>
-    /// Must not be called from a host callback, because it would wait for that callback's loop. Rethrows the exception
-    /// of a loop that failed because of a bug.
+    /// Must not be called from a host callback, because disposal waits for the loop that runs the callback and would
+    /// deadlock. Rethrows the exception of a loop that failed because of a bug.
     /// </remarks>
     public async ValueTask DisposeAsync()
     {
@@ -325,7 +327,7 @@ public sealed class Endpoint : IAsyncDisposable
         CancelWaits();
         _watching?.Dispose();
         await _acceptor.StopListeningAsync();
-        await _callLines.EndAsync();
+        await _rpcChannels.EndAsync();
         await _acceptor.EndAsync();
         foreach (Task task in tasks)
         {
@@ -363,8 +365,8 @@ public sealed class Endpoint : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the timestamp at which we last heard from a node, even if it has since disconnected, or null if it has
-    /// never connected.
+    /// Returns the timestamp at which we last heard from a node, even one that has since disconnected, or null if the
+    /// node has never connected.
     /// </summary>
     internal long? LastHeard(NodeId node) => _accepted.HeardAt(node);
 

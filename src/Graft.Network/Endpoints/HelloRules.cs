@@ -3,7 +3,9 @@ using Graft.Consensus;
 
 namespace Graft.Network;
 
-/// <summary>The checks that every acceptor applies to a handshake, in order, before consulting its host.</summary>
+/// <summary>
+/// The checks that every accepting node applies to a handshake, in order, before consulting the host's policy.
+/// </summary>
 public static class HelloRules
 {
     /// <summary>
@@ -23,11 +25,13 @@ public static class HelloRules
                 RefusalCode.VersionUnknown,
                 Packed(hello.Versions),
                 Packed(VersionRange.Spoken),
-                $"You speak versions {hello.Versions} of the protocol, this node {VersionRange.Spoken}."
+                $"No common protocol version: the connecting side supports versions {hello.Versions}, and the "
+                    + $"accepting node supports {VersionRange.Spoken}."
             );
         }
 
-        // A node that sees its own id has reached itself or a copy of itself. Neither is a peer (bug museum L06).
+        // A handshake with our own node ID comes from this node or from a copy of this node. Neither is a peer (bug L06
+        // in docs/internals/museum.md).
         if (hello.Node == node)
         {
             return new HelloRefusal(
@@ -35,14 +39,15 @@ public static class HelloRules
                 hello.Incarnation.Value,
                 incarnation.Value,
                 hello.Incarnation == incarnation
-                    ? $"You are {node} and so am I: the address leads back to you."
-                    : $"You are {node} in life {hello.Incarnation}, and I am {node} in life {incarnation}: one data directory was copied."
+                    ? $"{node} connected to itself: the address that it dialed is one of its own."
+                    : $"Two nodes have the ID {node}: the connecting node (incarnation {hello.Incarnation}) and "
+                        + $"the accepting node (incarnation {incarnation}). A data directory was copied."
             );
         }
 
-        // For a peer looking for a lost member, a cluster mismatch takes precedence, because its operator has two
-        // clusters at one address. A client gets the node mismatch instead, and returns once the expected node
-        // responds.
+        // If both the node and the cluster differ, a peer that is looking for a lost member gets the cluster mismatch,
+        // because the operator needs to know that two clusters use one address. A client gets the node mismatch
+        // instead, and uses the address again once the expected node responds there.
         bool isOther = hello.Cluster != cluster && hello.Cluster.Value != 0 && cluster.Value != 0;
         if (hello.Expected is { } expected && expected != node && !(isOther && hello.Kind == ConnectionKind.Peer))
         {
@@ -51,10 +56,12 @@ public static class HelloRules
                 expected.Value,
                 node.Value,
                 node == WaitingCall.Expected
-                        ? $"You expect {expected}; at this address is a node without data, which waits for a cluster."
+                        ? $"Expected {expected} at this address, but found a node that has no data and is "
+                            + "waiting for a cluster."
                     : expected == WaitingCall.Expected
-                        ? "You expect a node without data, which waits for a cluster; this one belongs to a cluster."
-                    : $"You expect {expected}; at this address lives {node}."
+                        ? "Expected a node that has no data and is waiting for a cluster, but the node at this "
+                            + "address already belongs to a cluster."
+                    : $"Expected {expected} at this address, but found {node}."
             );
         }
 
@@ -65,14 +72,16 @@ public static class HelloRules
                 cluster.Value,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"You belong to cluster {hello.Cluster}, this node to {cluster}."
+                    $"Cluster ID mismatch: the connecting side belongs to cluster {hello.Cluster}, and the "
+                        + $"accepting node belongs to cluster {cluster}."
                 )
             )
             : null;
     }
 
     /// <summary>
-    /// Refuses credentials bound to another address, which means that the server dialed there is relaying them.
+    /// Rejects credentials that are bound to another node's address. Such credentials indicate that the server at that
+    /// address is relaying the client's handshake.
     /// </summary>
     internal static HelloRefusal? CheckTarget(Hello hello, NodeAddress? advertised) =>
         hello.Target is { } target && target != advertised
@@ -80,7 +89,8 @@ public static class HelloRules
                 RefusalCode.Unauthorized,
                 0,
                 0,
-                $"This login is for {target}, and this node is reached at {advertised}."
+                $"The credentials are bound to the address {target}, but this node's advertised address "
+                    + $"is {advertised}."
             )
             : null;
 

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Network;
 
-/// <summary>The node that owns an <see cref="Endpoint"/> and handles its incoming traffic.</summary>
+/// <summary>The node that owns an <see cref="Endpoint"/> and handles the incoming traffic.</summary>
 /// <remarks>
 /// Methods are called on connection loops, concurrently in production. An exception from a method is treated as a bug
 /// and reported through <see cref="Faulted"/>.
@@ -10,12 +10,11 @@ namespace Graft.Network;
 public interface IEndpointHost : IHelloPolicy
 {
     /// <summary>
-    /// Delivers a message and transfers its ownership to the host. Must not block: enqueue the message in the group's
-    /// inbox.
+    /// Delivers a message, which the host then owns. Must not block: enqueue the message in the group's inbox.
     /// </summary>
     /// <remarks>
     /// Messages from one connection arrive in order. Once a newer connection from the same node is accepted, the older
-    /// one delivers no more (bug museum L01).
+    /// connection delivers no more messages (bug L01 in docs/internals/museum.md).
     /// </remarks>
     void Received(PeerMessage message);
 
@@ -33,23 +32,24 @@ public interface IEndpointHost : IHelloPolicy
     void PeerRefused(NodeId node, HelloRefusal refusal) { }
 
     /// <summary>
-    /// Called when a node has connected to this one and is therefore alive. The outbound link to it, if any, retries
-    /// immediately.
+    /// Called when a node has connected to this one and is therefore alive. The outbound link to that node, if any,
+    /// retries immediately.
     /// </summary>
     void PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised);
 
     /// <summary>
     /// Serves one request. Requests on a connection run concurrently, and responses are sent in order of completion.
     /// </summary>
-    /// <param name="request">The request. Its body is valid until the returned task completes.</param>
+    /// <param name="request">The request. The body is valid until the returned task completes.</param>
     /// <param name="cancellation">
-    /// Cancelled when the caller cancels, the call times out, or the connection closes.
+    /// Canceled when the caller cancels, the call times out, or the connection closes.
     /// </param>
-    /// <returns>The response. The endpoint owns its body until it has been sent.</returns>
+    /// <returns>The response. The endpoint owns the body until the response has been sent.</returns>
     ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation);
 
     /// <summary>
-    /// Returns the group's snapshot that ends at the given entry, or null if there is none. The endpoint disposes it.
+    /// Returns the group's snapshot that ends at the given entry, or null if there is none. The endpoint disposes the
+    /// returned source.
     /// </summary>
     ISnapshotSource? FindSnapshot(GroupId group, EntryId last, NodeId asker);
 

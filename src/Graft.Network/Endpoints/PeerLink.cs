@@ -5,8 +5,9 @@ namespace Graft.Network;
 /// <summary>The outbound link to one peer. Keeps a connection open until the link is closed.</summary>
 /// <remarks>
 /// <para>
-/// Messages sent while the link is neither connected nor connecting are dropped and counted, as are messages that a
-/// lost connection had not yet handed over. The Raft core retransmits them.
+/// Messages sent while the link is neither connected nor connecting are dropped and counted, as are messages that were
+/// still queued when a connection attempt failed. Messages that are still queued when a connection is lost are dropped
+/// too. The Raft core retransmits dropped messages.
 /// </para>
 /// <para>This connection receives only pongs. The peer's messages arrive on the connection that the peer opens.</para>
 /// </remarks>
@@ -103,13 +104,15 @@ public sealed class PeerLink
     /// </summary>
     /// <param name="group">The group that the message belongs to.</param>
     /// <param name="message">The message. Must be from this node to the link's peer.</param>
-    /// <param name="entries">For an append, its <see cref="Message.EntryCount"/> entries. Otherwise empty.</param>
+    /// <param name="entries">
+    /// The <see cref="Message.EntryCount"/> entries of an append. Empty for other messages.
+    /// </param>
     /// <returns>
     /// False if the message was dropped and counted: the peer is unreachable, the queue is full, or the message exceeds
     /// <see cref="WireLimits.BatchBytesMax"/> or <see cref="WireLimits.EntriesMax"/>.
     /// </returns>
     /// <exception cref="InvariantViolationException">
-    /// The message is not for this link, or its entry count does not match the entries.
+    /// The message is not for this link, or <see cref="Message.EntryCount"/> does not match the number of entries.
     /// </exception>
     public bool Send(GroupId group, in Message message, ReadOnlySpan<WireEntry> entries)
     {
@@ -119,20 +122,20 @@ public sealed class PeerLink
         ulong count = message.Kind == MessageKind.AppendEntries ? message.EntryCount : 0;
         Invariant.Check(count == (ulong)entries.Length, count, entries.Length);
 
-        bool isTaken;
+        bool isQueued;
         lock (_gate)
         {
             // A message queued before the connection is established may still be lost; see EndAttempt.
-            isTaken = _outbox is not null && _outbox.TryAddMessage(group, message, entries, _ends);
-            _unsent += isTaken && !_isConnected ? 1 : 0;
+            isQueued = _outbox is not null && _outbox.TryAddMessage(group, message, entries, _ends);
+            _unsent += isQueued && !_isConnected ? 1 : 0;
         }
 
-        if (!isTaken)
+        if (!isQueued)
         {
             Interlocked.Increment(ref _drops);
         }
 
-        return isTaken;
+        return isQueued;
     }
 
     internal void Start() => Loop = RunAsync();
@@ -280,14 +283,14 @@ public sealed class PeerLink
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
         {
-            if (exception is HelloRefusedException refused)
+            if (exception is HelloRefusedException rejection)
             {
-                _endpoint.Host.PeerRefused(Node, refused.Refusal);
+                _endpoint.Host.PeerRefused(Node, rejection.Refusal);
             }
 
-            bool isNews = _lastError != exception.Message;
+            bool isNewError = _lastError != exception.Message;
             EndAttempt(outbox, exception.Message);
-            if (isNews && !_closing.IsCancellationRequested)
+            if (isNewError && !_closing.IsCancellationRequested)
             {
                 _endpoint.Host.Happened(
                     new NetworkEvent(NetworkEventKind.LinkFailed, address.ToString(), Node, exception.Message)
@@ -297,9 +300,9 @@ public sealed class PeerLink
             return false;
         }
 
-        string why = await RunConnectionAsync(dialed, outbox);
-        EndAttempt(outbox, why);
-        _endpoint.Host.PeerLost(Node, why);
+        string reason = await RunConnectionAsync(dialed, outbox);
+        EndAttempt(outbox, reason);
+        _endpoint.Host.PeerLost(Node, reason);
         return true;
     }
 
@@ -317,12 +320,14 @@ public sealed class PeerLink
             _timer.Change(_options.PingInterval, _options.PingInterval);
             Ping(outbox);
             Task<string?> reading = ReadPongsAsync(dialed.Reader, outbox);
-            string? written = await outbox.RunAsync(dialed.Connection.Output);
+            string? writeError = await outbox.RunAsync(dialed.Connection.Output);
             dialed.Connection.Abort();
-            string? read = await reading;
-            return _closing.IsCancellationRequested ? "The link was ended."
-                : _isSilent ? $"Nothing was heard for {_options.SilenceMax.TotalSeconds:0.###} s."
-                : written ?? read ?? "The other side has closed the connection.";
+            string? readError = await reading;
+            return _closing.IsCancellationRequested ? "The link was closed."
+                : _isSilent
+                    ? "The connection timed out: the peer did not respond for "
+                        + $"{_options.SilenceMax.TotalSeconds:0.###} s."
+                : writeError ?? readError ?? "The remote side closed the connection.";
         }
         finally
         {
@@ -346,7 +351,7 @@ public sealed class PeerLink
         }
     }
 
-    private void EndAttempt(Outbox outbox, string why)
+    private void EndAttempt(Outbox outbox, string reason)
     {
         lock (_gate)
         {
@@ -359,7 +364,7 @@ public sealed class PeerLink
                 Interlocked.Add(ref _drops, _unsent);
             }
 
-            (_isConnected, _connection, _outbox, _lastError) = (false, null, null, why);
+            (_isConnected, _connection, _outbox, _lastError) = (false, null, null, reason);
             _pings.End();
         }
 
@@ -374,7 +379,7 @@ public sealed class PeerLink
             error =
                 reader.Header.Type == FrameType.Pong
                     ? null
-                    : $"It sent a frame of type {reader.Header.Type} to the dialing side of a peer connection.";
+                    : $"The peer sent an unexpected frame of type {reader.Header.Type} on an outbound peer connection.";
             OnPong(reader.Header.Id, PongBody.TryRead(reader.Body));
         }
 

@@ -15,9 +15,9 @@ internal sealed class PeerReceiver
     private readonly byte[] _pong = new byte[PongBody.Size];
     private bool _isRetired;
 
-    internal PeerReceiver(Endpoint endpoint, IConnection connection, Hello hello, PeerRecord life)
+    internal PeerReceiver(Endpoint endpoint, IConnection connection, Hello hello, PeerRecord peerRecord)
     {
-        (_endpoint, _connection, _record) = (endpoint, connection, life);
+        (_endpoint, _connection, _record) = (endpoint, connection, peerRecord);
         _record.HeardAt = endpoint.Time.GetTimestamp();
         _ends = new MessageEnds(hello.Cluster, hello.Node!.Value, endpoint.Options.Node, hello.Incarnation);
     }
@@ -51,7 +51,7 @@ internal sealed class PeerReceiver
         _connection.Abort();
     }
 
-    /// <returns>The error that closed the connection, or null if the peer closed it normally.</returns>
+    /// <returns>The error that closed the connection, or null if the peer disconnected normally.</returns>
     internal async Task<string?> RunAsync(FrameReader reader)
     {
         using var watch = new ConnectionWatch(_endpoint.Time, _connection, _endpoint.Options.SilenceMax);
@@ -72,7 +72,9 @@ internal sealed class PeerReceiver
                     _record.RecordDurable(reader.Header.Id);
                     break;
                 case FrameType.Batch when reader.IsDiscarded:
-                    ReportDropped("More batches were coming at a time than there is room for.");
+                    ReportDropped(
+                        "A message batch was dropped because too many large batches are being received at once."
+                    );
                     break;
                 case FrameType.Batch:
                     using (InlineWork.GatherInEvent())
@@ -82,14 +84,17 @@ internal sealed class PeerReceiver
 
                     break;
                 default:
-                    error = $"It sent a frame of type {reader.Header.Type} on a peer connection.";
+                    error =
+                        $"The peer sent an unexpected frame of type {reader.Header.Type} on an inbound "
+                        + "peer connection.";
                     break;
             }
         }
 
         InlineWork.End();
         return watch.HasExpired
-            ? $"Nothing was heard for {_endpoint.Options.SilenceMax.TotalSeconds:0.###} s."
+            ? "The connection timed out: the peer sent no data for "
+                + $"{_endpoint.Options.SilenceMax.TotalSeconds:0.###} s."
             : error ?? reader.Error;
     }
 
@@ -115,13 +120,13 @@ internal sealed class PeerReceiver
             return null;
         }
 
-        // Check before counting this batch. A batch larger than the limit must be accepted too, or it would be
+        // Check the limit before counting this batch. Otherwise a batch larger than the limit would be dropped and
         // retransmitted forever.
         bool isFull = _endpoint.Pool.HeldBytes > _endpoint.Options.ReceivedBytesMax;
         Block block = _endpoint.Pool.Open((int)body.Length);
         body.CopyTo(block.Memory.Span);
-        bool isSound = TryDecode(block, _ends, _endpoint.Pool, _decoded);
-        if (isSound)
+        bool isValid = TryDecode(block, _ends, _endpoint.Pool, _decoded);
+        if (isValid)
         {
             Deliver(isFull);
         }
@@ -131,7 +136,7 @@ internal sealed class PeerReceiver
         }
 
         block.Release();
-        return isSound ? null : "It sent a batch whose messages can't be read.";
+        return isValid ? null : "The peer sent a malformed message batch.";
     }
 
     /// <summary>
@@ -165,7 +170,10 @@ internal sealed class PeerReceiver
                 else if (isFull && message.Entries.Length > 0)
                 {
                     message.Release();
-                    ReportDropped("More entries are waiting than may be held.");
+                    ReportDropped(
+                        "Log entries from a peer were dropped because too many received entries are waiting "
+                            + "to be processed."
+                    );
                 }
                 else
                 {
@@ -177,9 +185,9 @@ internal sealed class PeerReceiver
         _decoded.Clear();
     }
 
-    private void ReportDropped(string why) =>
+    private void ReportDropped(string reason) =>
         _endpoint.Host.Happened(
-            new NetworkEvent(NetworkEventKind.AppendDropped, _connection.RemoteName, _ends.From, why)
+            new NetworkEvent(NetworkEventKind.AppendDropped, _connection.RemoteName, _ends.From, reason)
         );
 
     private void ReleaseAll()

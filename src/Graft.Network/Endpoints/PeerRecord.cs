@@ -3,12 +3,12 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// The incarnation and log extent that a peer has reported. Kept for the life of this process, even after the
-/// connection closes.
+/// The incarnation and log extent that a peer has reported. Kept until this process exits, even after the connection
+/// closes.
 /// </summary>
 /// <remarks>
-/// A peer that later reports less has an older copy of its data directory, or a disk that lost acknowledged writes. It
-/// has forgotten its votes and acknowledgements.
+/// A peer that later reports an earlier incarnation or a shorter log has an older copy of its data directory, or a disk
+/// that lost acknowledged writes. Such a peer has forgotten votes and acknowledgments.
 /// </remarks>
 internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
 {
@@ -26,8 +26,8 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
         Volatile.Write(ref _durable, Math.Max(batch, Volatile.Read(ref _durable)));
 
     /// <summary>
-    /// Returns a refusal if the handshake cannot come from the same data directory, with or without a restart, and null
-    /// otherwise.
+    /// Returns null if the handshake is consistent with the peer's earlier reports, whether or not the peer has
+    /// restarted. Otherwise returns a refusal, because the peer's data directory is stale.
     /// </summary>
     internal HelloRefusal? Validate(Hello hello)
     {
@@ -37,7 +37,8 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
                 RefusalCode.EarlierLife,
                 hello.Incarnation.Value,
                 incarnation.Value,
-                $"You are {hello.Node} in life {hello.Incarnation}; life {incarnation} of it has been here."
+                $"{hello.Node} connected as incarnation {hello.Incarnation}, but the later incarnation "
+                    + $"{incarnation} was already seen."
             );
         }
 
@@ -47,22 +48,23 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
                 RefusalCode.OlderLog,
                 hello.Log.Durable,
                 Volatile.Read(ref _durable),
-                $"You are {hello.Node} in life {incarnation}, and began that life once more. Your data directory is an "
-                    + "older copy."
+                $"{hello.Node} started incarnation {incarnation} a second time, so its data directory is an older copy."
             );
         }
 
-        // A node writes to its log at startup, before any handshake. So compare a new incarnation by the log that it
-        // found at startup, and a reconnecting one by its current log.
+        // A node appends to the log at startup, before any handshake, which could hide missing batches. So for a new
+        // incarnation, compare the log as found at startup. For an incarnation that is only reconnecting, compare the
+        // current log.
         ulong reached = Volatile.Read(ref _durable);
-        ulong has = hello.Incarnation > incarnation ? hello.Log.Found : hello.Log.Durable;
-        bool isOlder = has < reached || (hello.Incarnation == incarnation && hello.Log.Found != log.Found);
+        ulong reported = hello.Incarnation > incarnation ? hello.Log.Found : hello.Log.Durable;
+        bool isOlder = reported < reached || (hello.Incarnation == incarnation && hello.Log.Found != log.Found);
         return hello.Log != default && log != default && isOlder && !Planted.OlderLogTaken
             ? new HelloRefusal(
                 RefusalCode.OlderLog,
-                has,
+                reported,
                 reached,
-                $"You are {hello.Node}, and your log ends at batch {has}; it had reached {reached}. Your data directory is an older copy."
+                $"The log of {hello.Node} ends at batch {reported}, but had previously reached batch {reached}. "
+                    + "The node's data directory is an older copy."
             )
             : null;
     }

@@ -9,17 +9,18 @@ internal sealed class PingTimes(TimeProvider time)
     private ulong _last;
     private long _sentAt;
 
-    // The ping whose pong will set AnsweredFrom. A new one is chosen only after that pong arrives: if the round trip
-    // exceeds the ping interval, the latest ping is always outstanding.
+    // The ping whose pong will set AnsweredFrom. The next such ping is chosen only after that pong arrives. Tracking
+    // the latest ping would not work: if the round trip exceeds the ping interval, the latest ping is always
+    // outstanding.
     private (ulong Number, long At)? _awaited;
     private long _heardAt;
 
-    // The peer's wall-clock time and the timestamp at which we sampled it. Extrapolated with the monotonic clock,
-    // because our own wall clock may have been adjusted since.
+    // An estimate of the peer's wall-clock time, and the timestamp of that estimate. Extrapolated with the monotonic
+    // clock, because our own wall clock may have been adjusted since.
     private DateTimeOffset? _wall;
     private long _wallAt;
 
-    /// <summary>The round-trip time of the last completed ping, or null before the first.</summary>
+    /// <summary>The round-trip time of the last completed ping, or null before the first ping completes.</summary>
     internal TimeSpan? RoundTrip { get; private set; }
 
     /// <summary>
@@ -28,8 +29,8 @@ internal sealed class PingTimes(TimeProvider time)
     internal TimeSpan? ClockOffset => _wall + time.GetElapsedTime(_wallAt) - time.GetUtcNow();
 
     /// <summary>
-    /// The send timestamp of a recent acknowledged ping, or null before the first. The peer has heard from this node
-    /// since that time.
+    /// The send timestamp of a recent acknowledged ping, or null if no ping has been acknowledged. The peer has heard
+    /// from this node since that time.
     /// </summary>
     internal long? AnsweredFrom { get; private set; }
 

@@ -6,33 +6,33 @@ namespace Graft.Network;
 internal sealed class RpcChannelPool(Endpoint endpoint)
 {
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<NodeId, CallLine> _lines = [];
+    private readonly SortedDictionary<NodeId, CallLine> _channels = [];
 
     /// <summary>Gets or creates the channel to a node. A new channel is not yet connected.</summary>
     internal CallLine To(NodeId node)
     {
         lock (_gate)
         {
-            if (!_lines.TryGetValue(node, out CallLine? line))
+            if (!_channels.TryGetValue(node, out CallLine? channel))
             {
-                line = new CallLine(() => OpenAsync(node), node.ToString(), endpoint.Time);
-                _lines.Add(node, line);
+                channel = new CallLine(() => OpenAsync(node), node.ToString(), endpoint.Time);
+                _channels.Add(node, channel);
             }
 
-            return line;
+            return channel;
         }
     }
 
     /// <summary>Closes the channel to a node. The next call creates a new one.</summary>
     internal Task ForgetAsync(NodeId node)
     {
-        CallLine? line;
+        CallLine? channel;
         lock (_gate)
         {
-            _lines.Remove(node, out line);
+            _channels.Remove(node, out channel);
         }
 
-        return line?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+        return channel?.DisposeAsync().AsTask() ?? Task.CompletedTask;
     }
 
     /// <summary>Closes all channels.</summary>
@@ -41,13 +41,13 @@ internal sealed class RpcChannelPool(Endpoint endpoint)
         CallLine[] all;
         lock (_gate)
         {
-            all = [.. _lines.Values];
-            _lines.Clear();
+            all = [.. _channels.Values];
+            _channels.Clear();
         }
 
-        foreach (CallLine line in all)
+        foreach (CallLine channel in all)
         {
-            await line.DisposeAsync();
+            await channel.DisposeAsync();
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class RpcChannelPool(Endpoint endpoint)
     {
         NodeAddress address = endpoint.FindPeer(node)?.Address
             ?? endpoint.FindAddress?.Invoke(node)
-            ?? throw new IOException($"Nobody has said where {node} is.");
+            ?? throw new IOException($"The address of {node} is unknown.");
         EndpointOptions limits = endpoint.Options;
         var options = new CallConnectionOptions
         {

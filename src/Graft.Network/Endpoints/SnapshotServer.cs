@@ -13,7 +13,7 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
 
     private readonly EndpointOptions _options = endpoint.Options;
 
-    /// <returns>The error that closed the connection, or null if the receiver closed it normally.</returns>
+    /// <returns>The error that closed the connection, or null if the receiver disconnected normally.</returns>
     internal async Task<string?> RunAsync(FrameReader reader)
     {
         using var watch = new ConnectionWatch(endpoint.Time, connection, _options.SnapshotPatience);
@@ -32,7 +32,7 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
                         out long offset
                     )
                         ? await ServeFetchAsync(group, last, offset, watch, endpoint.Stopping)
-                        : "It sent something else than a fetch on a snapshot connection.";
+                        : "The receiver sent a frame that is not a valid fetch request on a snapshot connection.";
             }
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
@@ -41,7 +41,8 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
         }
 
         return watch.HasExpired
-            ? $"It took nothing for {_options.SnapshotPatience.TotalSeconds:0.###} s."
+            ? "The snapshot transfer timed out: the receiver made no progress for "
+                + $"{_options.SnapshotPatience.TotalSeconds:0.###} s."
             : error ?? reader.Error;
     }
 
@@ -55,7 +56,10 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
     {
         if (!endpoint.Snapshots.TryEnter())
         {
-            await RefuseAsync(SnapshotRefusal.Busy, $"{_options.SnapshotsMax} snapshots are being sent.");
+            await RefuseAsync(
+                SnapshotRefusal.Busy,
+                $"The limit on concurrent snapshot transfers ({_options.SnapshotsMax}) has been reached."
+            );
             return null;
         }
 
@@ -64,13 +68,17 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
             using ISnapshotSource? source = endpoint.Host.FindSnapshot(group, last, hello.Node!.Value);
             if (source is null)
             {
-                await RefuseAsync(SnapshotRefusal.NotHere, $"There is no snapshot of {group} that ends at {last}.");
+                await RefuseAsync(
+                    SnapshotRefusal.NotHere,
+                    $"The sender has no snapshot of {group} that ends at entry {last}."
+                );
             }
             else if (offset > source.TotalBytes)
             {
                 await RefuseAsync(
                     SnapshotRefusal.BehindEnd,
-                    $"The snapshot has {source.TotalBytes} bytes; offset {offset} lies behind them."
+                    $"The requested offset {offset} is past the end of the snapshot, which is "
+                        + $"{source.TotalBytes} bytes long."
                 );
             }
             else
@@ -121,8 +129,11 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
                 );
                 if (read != wanted)
                 {
-                    await RefuseAsync(SnapshotRefusal.Unreadable, $"The snapshot can't be read at {offset}.");
-                    return $"A snapshot could not be read at {offset}.";
+                    await RefuseAsync(
+                        SnapshotRefusal.Unreadable,
+                        $"The sender failed to read the snapshot at offset {offset}."
+                    );
+                    return $"Failed to read a snapshot at offset {offset}.";
                 }
 
                 System.Buffers.Binary.BinaryPrimitives.WriteInt64LittleEndian(body.Span, offset);
@@ -169,7 +180,7 @@ internal sealed class SnapshotServer(Endpoint endpoint, IConnection connection, 
             watch.Touch();
             if (result.IsCompleted)
             {
-                throw new IOException("The receiver has closed the connection.");
+                throw new IOException("The receiver closed the connection.");
             }
 
             frame = frame[slice.Length..];

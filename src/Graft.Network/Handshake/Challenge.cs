@@ -4,8 +4,8 @@ using System.Text;
 namespace Graft.Network;
 
 /// <summary>
-/// The acceptor's authentication challenge: a nonce and the key derivation parameters. Sent in its own frame after the
-/// hello.
+/// The acceptor's authentication challenge: a nonce and the key derivation parameters. Sent in a separate frame, in
+/// response to the Hello frame.
 /// </summary>
 internal sealed record Challenge(UInt128 Nonce, int Iterations, byte[] Salt)
 {
@@ -26,7 +26,7 @@ internal sealed record Challenge(UInt128 Nonce, int Iterations, byte[] Salt)
         return body;
     }
 
-    /// <summary>Never throws. Returns null for malformed input.</summary>
+    /// <summary>Parses a challenge. Returns null for malformed input, and never throws.</summary>
     internal static Challenge? TryRead(ReadOnlySpan<byte> source)
     {
         var reader = new WireReader(source);
@@ -40,13 +40,14 @@ internal sealed record Challenge(UInt128 Nonce, int Iterations, byte[] Salt)
     }
 
     /// <summary>
-    /// Hashes the handshake messages of both sides, which binds a proof to this connection and its kind.
+    /// Hashes the handshake messages of both sides, which binds a proof to this connection and to the connection kind.
     /// </summary>
     /// <param name="kind">The kind of connection.</param>
     /// <param name="hello">The body of the hello frame.</param>
     /// <param name="challenge">The body of the challenge frame.</param>
     /// <param name="target">
-    /// The <see cref="Hello.Target"/>. The hello contains it too, but a node of version 0.1.0 would not check it there.
+    /// The <see cref="Hello.Target"/>. The Hello frame also contains the target, but a node of version 0.1.0 does not
+    /// check that field.
     /// </param>
     internal static byte[] Transcript(
         ConnectionKind kind,

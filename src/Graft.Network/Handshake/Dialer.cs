@@ -13,7 +13,7 @@ internal static class Dialer
     /// <exception cref="IOException">
     /// The other side is unreachable, timed out, or does not speak our protocol.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     internal static async ValueTask<Dialed> DialAsync(
         INetwork network,
         NodeAddress address,
@@ -26,7 +26,7 @@ internal static class Dialer
     )
     {
         IConnection connection = await ConnectAsync(network, address, connectTimeout, time, cancellation);
-        bool isWelcome = false;
+        bool isAccepted = false;
         try
         {
             using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
@@ -36,29 +36,29 @@ internal static class Dialer
             using var watch = new ConnectionWatch(time, connection, helloTimeout);
             var reader = new FrameReader(connection.Input, WireLimits.HelloBytesMax);
             hello = hello with { Login = credential?.NewLogin() };
-            byte[] said = await WriteHelloAsync(connection.Output, hello);
-            bool hasAnswer = await reader.MoveNextAsync();
+            byte[] helloBody = await WriteHelloAsync(connection.Output, hello);
+            bool hasResponse = await reader.MoveNextAsync();
             byte[] expected = [];
-            if (hasAnswer && reader.Header.Type == FrameType.Challenge && credential is not null)
+            if (hasResponse && reader.Header.Type == FrameType.Challenge && credential is not null)
             {
-                expected = await ProveAsync(connection.Output, hello, said, credential, reader.Body.ToArray());
-                hasAnswer = await reader.MoveNextAsync();
+                expected = await ProveAsync(connection.Output, hello, helloBody, credential, reader.Body.ToArray());
+                hasResponse = await reader.MoveNextAsync();
             }
 
             cancellation.ThrowIfCancellationRequested();
-            if (!hasAnswer)
+            if (!hasResponse)
             {
                 throw new IOException(
                     watch.HasExpired
-                        ? $"{address} didn't answer the hello within {helloTimeout.TotalSeconds:0.###} s."
-                        : $"{address} ended the connection during the hello. {reader.Error}".TrimEnd()
+                        ? $"The handshake with {address} timed out after {helloTimeout.TotalSeconds:0.###} s."
+                        : $"{address} closed the connection during the hello. {reader.Error}".TrimEnd()
                 );
             }
 
             Welcome welcome = ReadWelcome(address, hello, reader);
             VerifyServerProof(hello, address, credential, expected, welcome);
             reader.SetLimits(int.MaxValue, budget: null);
-            isWelcome = true;
+            isAccepted = true;
             return new Dialed(connection, reader, welcome);
         }
         catch (InvalidOperationException exception)
@@ -69,7 +69,7 @@ internal static class Dialer
         }
         finally
         {
-            if (!isWelcome)
+            if (!isAccepted)
             {
                 connection.Abort();
                 await connection.DisposeAsync();
@@ -110,7 +110,10 @@ internal static class Dialer
         }
         catch (OperationCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
-            throw new IOException($"{address} didn't answer within {timeout.TotalSeconds:0.###} s.", exception);
+            throw new IOException(
+                $"Connecting to {address} timed out after {timeout.TotalSeconds:0.###} s.",
+                exception
+            );
         }
         catch (Exception exception) when (exception is not (IOException or OperationCanceledException))
         {
@@ -122,20 +125,21 @@ internal static class Dialer
     private static async ValueTask<byte[]> ProveAsync(
         PipeWriter output,
         Hello hello,
-        byte[] said,
+        byte[] helloBody,
         Credential credential,
         byte[] body
     )
     {
         Challenge challenge = Challenge.TryRead(body)
-            ?? throw new IOException("The other side asks for a proof that this version can't give.");
+            ?? throw new IOException("The server sent an authentication challenge that this version cannot parse.");
         LoginKeys keys = credential.KeysFor(challenge.Salt, challenge.Iterations);
-        byte[] transcript = Challenge.Transcript(hello.Kind, said, body, hello.Target);
+        byte[] transcript = Challenge.Transcript(hello.Kind, helloBody, body, hello.Target);
         await WriteFrameAsync(output, FrameType.Proof, 0, keys.Prove(transcript));
         return HMACSHA256.HashData(keys.Server, transcript);
     }
 
-    // An acceptor that admits us without knowing the secret is an impostor that could read our traffic.
+    // Mutual authentication. An acceptor that admits us without knowing the secret is an impostor that could read our
+    // traffic.
     private static void VerifyServerProof(
         Hello hello,
         NodeAddress address,
@@ -145,8 +149,8 @@ internal static class Dialer
     )
     {
         bool isProved = expected.Length > 0 && CryptographicOperations.FixedTimeEquals(expected, welcome.Proof.Span);
-        bool isAsked = expected.Length > 0 || credential?.ExpectsProof == true || hello.Target is not null;
-        if (!isProved && credential is not null && isAsked)
+        bool isProofRequired = expected.Length > 0 || credential?.ExpectsProof == true || hello.Target is not null;
+        if (!isProved && credential is not null && isProofRequired)
         {
             throw new HelloRefusedException(
                 address,
@@ -154,7 +158,8 @@ internal static class Dialer
                     RefusalCode.Unauthorized,
                     0,
                     0,
-                    "It didn't prove that it knows the secret that this side logs in with."
+                    "Mutual authentication failed: the server didn't prove that it knows the secret that this side "
+                        + "authenticates with."
                 )
             );
         }
@@ -180,33 +185,34 @@ internal static class Dialer
 
         if (reader.Header.Type != FrameType.Welcome || HelloCodec.TryReadWelcome(body) is not { } welcome)
         {
-            throw new IOException($"{address} answered the hello with something else.");
+            throw new IOException($"{address} sent an invalid handshake response.");
         }
 
         // Repeat the acceptor's checks on the dialing side, because either side may be the one that is wrong.
-        HelloRefusal? ours = welcome switch
+        HelloRefusal? localRefusal = welcome switch
         {
             _ when hello.Versions.Min > welcome.Version || welcome.Version > hello.Versions.Max => new HelloRefusal(
                 RefusalCode.VersionUnknown,
                 hello.Versions.Max,
                 welcome.Version,
-                $"It chose version {welcome.Version}, which isn't offered."
+                $"The server chose protocol version {welcome.Version}, which this side did not offer."
             ),
             _ when hello.Expected is { } expected && expected != welcome.Node => new HelloRefusal(
                 RefusalCode.OtherNode,
                 expected.Value,
                 welcome.Node.Value,
-                $"Expected {expected}; there lives {welcome.Node}."
+                $"Expected {expected} at this address, but found {welcome.Node}."
             ),
             _ when hello.Cluster != welcome.Cluster && hello.Cluster.Value != 0 && welcome.Cluster.Value != 0 =>
                 new HelloRefusal(
                     RefusalCode.OtherCluster,
                     hello.Cluster.Value,
                     welcome.Cluster.Value,
-                    $"It belongs to cluster {welcome.Cluster}, not to {hello.Cluster}."
+                    $"Cluster ID mismatch: the server belongs to cluster {welcome.Cluster}, but cluster "
+                        + $"{hello.Cluster} was expected."
                 ),
             _ => null,
         };
-        return ours is null ? welcome : throw new HelloRefusedException(address, ours);
+        return localRefusal is null ? welcome : throw new HelloRefusedException(address, localRefusal);
     }
 }

@@ -7,8 +7,8 @@ namespace Graft.Network;
 /// this address.
 /// </summary>
 /// <remarks>
-/// A node that lost its disk and restarts with the options of its first start would bootstrap a second cluster at the
-/// same address. Its former peers still dial it, so the guard listens for longer than their reconnect delay.
+/// A node that lost its disk and restarts with the original bootstrap options would create a second cluster at the same
+/// address. The former peers still dial that address, so the guard listens for longer than their reconnect delay.
 /// </remarks>
 public static class FoundingWatch
 {
@@ -32,9 +32,9 @@ public static class FoundingWatch
     /// </summary>
     /// <remarks>
     /// Peers cannot look for a node at a port that the OS chooses at each start. A loopback address is reachable only
-    /// from this machine, which is typical of trial clusters. There, several seconds on every first start would cost
-    /// more than an accidental second cluster, and the two clusters never mix because every handshake names its
-    /// cluster.
+    /// from this machine, which is typical of test clusters. For such clusters, a delay of several seconds on every
+    /// first start would cost more than an accidental second cluster. The two clusters could never mix, because every
+    /// handshake includes the cluster ID.
     /// </remarks>
     /// <param name="listen">The listen address.</param>
     /// <param name="advertised">The advertised address, if different.</param>
@@ -54,7 +54,7 @@ public static class FoundingWatch
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The handshake of a node whose cluster expects a member here, or null if none connected.</returns>
     /// <exception cref="IOException">Listening on the address failed.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public static async Task<Hello?> ListenAsync(
         INetwork network,
         EndpointOptions options,
@@ -64,19 +64,19 @@ public static class FoundingWatch
     )
     {
         ArgumentNullException.ThrowIfNull(network);
-        using var over = new CancellationTokenSource(WaitOf(options), time);
+        using var waitEnded = new CancellationTokenSource(WaitOf(options), time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(
-            over.Token,
+            waitEnded.Token,
             cancellation
         );
-        Hello? heard = null;
-        Action<Hello> hear = hello =>
+        Hello? memberHello = null;
+        Action<Hello> onHello = hello =>
         {
             // Clients, and members that are only probing, do not name an expected node.
-            if (hello is { Node: not null, Expected: not null } && hello.Cluster.Value != 0 && heard is null)
+            if (hello is { Node: not null, Expected: not null } && hello.Cluster.Value != 0 && memberHello is null)
             {
-                heard = hello;
-                over.Cancel();
+                memberHello = hello;
+                waitEnded.Cancel();
             }
         };
         List<Task> served = [];
@@ -86,7 +86,7 @@ public static class FoundingWatch
             {
                 while (await listener.AcceptAsync(either.Token) is { } connection)
                 {
-                    served.Add(ServeAsync(connection, options, time, hear));
+                    served.Add(ServeAsync(connection, options, time, onHello));
                 }
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -100,14 +100,14 @@ public static class FoundingWatch
             await each;
         }
 
-        return heard;
+        return memberHello;
     }
 
     private static async Task ServeAsync(
         IConnection connection,
         EndpointOptions options,
         TimeProvider time,
-        Action<Hello> hear
+        Action<Hello> onHello
     )
     {
         try
@@ -127,7 +127,7 @@ public static class FoundingWatch
                     RefusalCode.NotReady,
                     0,
                     0,
-                    "This node is being founded; it isn't up yet."
+                    "This node is bootstrapping a cluster and is not ready yet."
                 );
                 await Dialer.WriteFrameAsync(
                     connection.Output,
@@ -135,7 +135,7 @@ public static class FoundingWatch
                     0,
                     body.AsMemory(0, HelloCodec.Write(refusal, body))
                 );
-                hear(hello);
+                onHello(hello);
                 while (await reader.MoveNextAsync())
                 {
                     // Wait for the other side to close or for the timeout. A reset could lose the refusal that we just
@@ -145,7 +145,7 @@ public static class FoundingWatch
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
         {
-            // An incomplete handshake is no evidence against bootstrapping.
+            // An incomplete handshake does not show that a cluster exists, so it does not prevent bootstrapping.
         }
         finally
         {

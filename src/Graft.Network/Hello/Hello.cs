@@ -15,7 +15,9 @@ public sealed record Hello
     /// </summary>
     public VersionRange Versions { get; init; } = VersionRange.Spoken;
 
-    /// <summary>A bit mask of optional features. A feature is used only if both sides set its bit.</summary>
+    /// <summary>
+    /// A bit mask of optional features. A feature is used only if both sides set the corresponding bit.
+    /// </summary>
     public ulong Features { get; init; }
 
     /// <summary>The sender's cluster. Zero means unknown, as for a client or a node that is about to join.</summary>
@@ -42,24 +44,24 @@ public sealed record Hello
     /// <summary>The sender's advertised address, if any.</summary>
     public NodeAddress? Advertised { get; init; }
 
-    /// <summary>The identity that the sender claims, if it has a credential.</summary>
+    /// <summary>The identity that the sender claims, or null if the sender has no credential.</summary>
     public Login? Login { get; init; }
 
     /// <summary>
-    /// The dialed address, if the authentication proof is bound to it. Null if the proof is valid wherever the
-    /// credential is.
+    /// The dialed address, if the authentication proof is bound to that address. Null if the proof is valid on any node
+    /// that accepts the credential.
     /// </summary>
     internal NodeAddress? Target { get; init; }
 
     /// <summary>
-    /// The <see cref="IConnection.RemoteName"/> of the connection that delivered this handshake, or empty if it was not
-    /// received on an accepted connection. Not transmitted.
+    /// The <see cref="IConnection.RemoteName"/> of the connection that delivered this handshake, or empty if the
+    /// handshake was not received on an accepted connection. Not transmitted.
     /// </summary>
     public string RemoteName { get; init; } = "";
 
     /// <summary>
-    /// The verifier against which the sender authenticated, or null if it did not authenticate or was not challenged.
-    /// Not transmitted.
+    /// The verifier against which the sender authenticated, or null if the sender did not authenticate or was not
+    /// challenged. Not transmitted.
     /// </summary>
     public Verifier? ProvedBy { get; init; }
 }

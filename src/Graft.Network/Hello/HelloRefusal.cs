@@ -2,7 +2,7 @@ namespace Graft.Network;
 
 /// <summary>A handshake refusal: a code, the two conflicting values, and a human-readable message.</summary>
 /// <param name="Code">The reason for the refusal.</param>
-/// <param name="Said">The dialing side's value. See <see cref="RefusalCode"/> for its meaning.</param>
+/// <param name="Said">The dialing side's value, whose meaning depends on the <see cref="RefusalCode"/>.</param>
 /// <param name="Held">The accepting side's conflicting value.</param>
 /// <param name="Text">A one-sentence message, truncated to <see cref="TextBytesMax"/> bytes.</param>
 public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, string Text)

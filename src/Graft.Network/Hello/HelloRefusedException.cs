@@ -1,12 +1,12 @@
 namespace Graft.Network;
 
 /// <summary>
-/// The other side is reachable but refused the connection, or is not the expected one. Only the handshake was sent.
+/// The remote side is reachable but rejected the connection, or is not the expected node. Only the handshake was sent.
 /// </summary>
 public sealed class HelloRefusedException : IOException
 {
     internal HelloRefusedException(NodeAddress address, HelloRefusal refusal)
-        : base($"{address} refused the connection: {refusal}")
+        : base($"{address} rejected the connection: {refusal}")
     {
         Refusal = refusal;
     }

@@ -2,17 +2,19 @@ using Graft.Consensus;
 
 namespace Graft.Network;
 
-/// <summary>A node's handshake policy: the information that it presents, and the connections that it accepts.</summary>
+/// <summary>
+/// A node's handshake policy: the information that the node presents, and which connections to accept.
+/// </summary>
 public interface IHelloPolicy
 {
     /// <summary>
-    /// Gets this node's cluster, or zero until it is known. Read for every inbound and outbound handshake.
+    /// Gets this node's cluster, or zero while the cluster is unknown. Read for every inbound and outbound handshake.
     /// </summary>
     ClusterId Cluster { get; }
 
     /// <summary>
-    /// Gets the epoch of this node's configurations, or none until it has a configuration. Read for every outbound
-    /// handshake.
+    /// Gets the epoch of this node's configurations, or none until the node has a configuration. Read for every
+    /// outbound handshake.
     /// </summary>
     Epoch Epoch => Epoch.None;
 
@@ -28,7 +30,7 @@ public interface IHelloPolicy
     Credential? Credential => null;
 
     /// <summary>
-    /// Gets the credential store that authenticates inbound connections, or null to challenge none of them.
+    /// Gets the credential store that authenticates inbound connections, or null to skip authentication.
     /// </summary>
     ILogins? Logins => null;
 
@@ -40,6 +42,6 @@ public interface IHelloPolicy
     /// <param name="hello">The other side's handshake.</param>
     /// <param name="peerNames">The names in the other side's certificate; empty without mutual TLS.</param>
     /// <returns>Null to accept the connection, or the refusal.</returns>
-    /// <remarks>Called on the connection's loop, so it must be fast.</remarks>
+    /// <remarks>Called on the connection's loop, so the implementation must be fast.</remarks>
     HelloRefusal? Judge(Hello hello, IReadOnlyList<string> peerNames);
 }

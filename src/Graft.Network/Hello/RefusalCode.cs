@@ -16,15 +16,20 @@ public enum RefusalCode : ushort
     OtherCluster = 3,
 
     /// <summary>
-    /// A different node is at this address (bug museum M03, M05). Values: the expected node and the actual node.
+    /// A different node is at this address (bugs M03 and M05 in docs/internals/museum.md). Values: the expected node
+    /// and the actual node.
     /// </summary>
     OtherNode = 4,
 
-    /// <summary>The sender is the acceptor or claims its id (bug museum L06). Values: the incarnations.</summary>
+    /// <summary>
+    /// The sender is the acceptor or claims the acceptor's ID (bug L06 in docs/internals/museum.md). Values: the
+    /// incarnations.
+    /// </summary>
     SelfConnection = 5,
 
     /// <summary>
-    /// A later incarnation of the sender is or was connected (bug museum M04). Values: the incarnations.
+    /// A later incarnation of the sender is or was connected (bug M04 in docs/internals/museum.md). Values: the
+    /// incarnations.
     /// </summary>
     EarlierLife = 6,
 
@@ -49,8 +54,8 @@ public enum RefusalCode : ushort
     OtherEpoch = 11,
 
     /// <summary>
-    /// The sender's log is shorter than it previously reported as durable, so its data directory is an older copy.
-    /// Values: the last durable batches.
+    /// The sender's log is shorter than the extent that the sender previously reported as durable, so the data
+    /// directory is an older copy. Values: the last durable batches.
     /// </summary>
     OlderLog = 12,
 }

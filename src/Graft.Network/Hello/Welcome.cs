@@ -11,7 +11,7 @@ public sealed record Welcome
     /// <summary>The features that both sides support.</summary>
     public ulong Features { get; init; }
 
-    /// <summary>The acceptor's cluster, or zero if it has not joined one yet.</summary>
+    /// <summary>The acceptor's cluster, or zero if the acceptor has not joined one yet.</summary>
     public ClusterId Cluster { get; init; }
 
     /// <summary>The acceptor's node id.</summary>
@@ -24,8 +24,8 @@ public sealed record Welcome
     public NodeAddress? Advertised { get; init; }
 
     /// <summary>
-    /// The acceptor's election timeout: how long after hearing from a leader it waits before it helps to elect another.
-    /// Zero if not reported.
+    /// The acceptor's election timeout: how long the acceptor waits after hearing from a leader before helping to elect
+    /// another. Zero if not reported.
     /// </summary>
     public TimeSpan ElectionTimeout { get; init; }
 

@@ -37,16 +37,16 @@ internal sealed class MemoryListener(MemoryNetwork network, NodeAddress address)
 
     public ValueTask DisposeAsync()
     {
-        IConnection[] unheard;
+        IConnection[] unaccepted;
         lock (_gate)
         {
             _isClosed = true;
-            unheard = [.. _waiting];
+            unaccepted = [.. _waiting];
             _waiting.Clear();
         }
 
         network.Remove(this);
-        foreach (IConnection connection in unheard)
+        foreach (IConnection connection in unaccepted)
         {
             connection.Abort();
         }

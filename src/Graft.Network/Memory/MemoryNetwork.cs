@@ -5,8 +5,8 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// Intended for tests, including those of applications that embed Graft. Hosts are identified by name, and
-/// <see cref="At"/> returns one host's view of the network. Any pair of hosts can be partitioned, healed, or have its
-/// connections reset. Thread-safe.
+/// <see cref="At"/> returns one host's view of the network. A test can partition any two hosts, heal the partition, or
+/// reset the connections between them. Thread-safe.
 /// </remarks>
 public sealed class MemoryNetwork
 {
@@ -93,7 +93,7 @@ public sealed class MemoryNetwork
                 && !IsCut_NeedsLock(from, address.Host)
             )
             {
-                throw new IOException($"Nobody listens on {address}.");
+                throw new IOException($"Can't connect to {address}: Connection refused.");
             }
 
             pair = new MemoryPair(this, from, address);
@@ -130,7 +130,7 @@ public sealed class MemoryNetwork
             );
             return _listeners.TryAdd(listener.Address.ToString(), listener)
                 ? listener
-                : throw new IOException($"{listener.Address} is in use.");
+                : throw new IOException($"{listener.Address} is already in use.");
         }
     }
 

@@ -74,7 +74,7 @@ internal sealed class MemoryPipeWriter(MemoryConnection connection, PipeWriter i
         connection.ThrowIfAborted();
         if (_isCompleted || connection.Peer!.IsAborted)
         {
-            throw new IOException("The other side has closed the connection.");
+            throw new IOException("The remote side closed the connection.");
         }
     }
 }

@@ -18,14 +18,14 @@ public static class CallMethod
 
     /// <summary>
     /// Changes the membership. Request: <see cref="MembersRequest"/>. Response: <see cref="WriteReply"/> with the
-    /// configuration's index and the ids, 8 bytes each, of the removed nodes that could be notified. Any node forwards
-    /// it to the leader.
+    /// configuration's index and the IDs, 8 bytes each, of the removed nodes that could be notified. Any node forwards
+    /// the call to the leader.
     /// </summary>
     public const ushort ChangeMembers = 4;
 
     /// <summary>
     /// Transfers leadership. Request: <see cref="TransferCall"/>. Response: <see cref="TransferReply"/>. Any node
-    /// forwards it to the leader.
+    /// forwards the call to the leader.
     /// </summary>
     public const ushort Transfer = 5;
 
@@ -50,22 +50,23 @@ public static class CallMethod
     public const ushort Removed = 9;
 
     /// <summary>
-    /// Asks which snapshot a node can send. Request: <see cref="SnapshotPlace"/>. Response: that snapshot if the node
-    /// has it, otherwise its newest, or zeros if it has none. Only nodes may call it.
+    /// Asks which snapshot a node can send. Request: <see cref="SnapshotPlace"/>. Response: the requested snapshot if
+    /// the node has it, otherwise the node's newest snapshot, or zeros if there is none. Only nodes may call this
+    /// method.
     /// </summary>
     public const ushort FindSnapshot = 10;
 
     /// <summary>
     /// Asks the leader to offer the caller a snapshot other than the leader's own. Request:
     /// <see cref="SnapshotPlace"/>, or zeros to revert to the leader's snapshot. The response is only a status. Only
-    /// nodes may call it.
+    /// nodes may call this method.
     /// </summary>
     public const ushort OfferSnapshot = 11;
 
     /// <summary>
     /// Asks a node to take a snapshot past a given entry, for a caller whose state has diverged. Request:
     /// <see cref="SnapshotPlace"/> with only the entry's index. Response: such a snapshot, or zeros until one exists.
-    /// Only nodes may call it.
+    /// Only nodes may call this method.
     /// </summary>
     public const ushort RenewSnapshot = 12;
 
@@ -77,20 +78,20 @@ public static class CallMethod
 
     /// <summary>
     /// Lists the cluster's groups other than the first, including all that were created before the call. No request
-    /// body. Response: <see cref="GroupList"/>. Only nodes may call it.
+    /// body. Response: <see cref="GroupList"/>. Only nodes may call this method.
     /// </summary>
     public const ushort ListGroups = 14;
 
     /// <summary>
     /// Sends a notification from one node's application to another's. The body is application-defined, and the response
-    /// is only a status. Only nodes may call it.
+    /// is only a status. Only nodes may call this method.
     /// </summary>
     internal const ushort Tell = 15;
 
     /// <summary>
-    /// Asks a node without data what it is waiting for, or makes it bootstrap a cluster. Request:
-    /// <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method, and the
-    /// caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.
+    /// Gets the status of a node that has no data and is waiting for a cluster, or makes that node bootstrap a cluster.
+    /// Request: <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method,
+    /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.
     /// </summary>
     public const ushort Wait = 32;
 }

@@ -22,7 +22,7 @@ internal sealed class CatchUpMeter(TimeProvider time)
 
         double seconds = time.GetElapsedTime(_startedAt).TotalSeconds;
         double rate = seconds > 0 ? (done - _startDone) / seconds : 0;
-        bool isArrived =
+        bool isCaughtUp =
             member.Member.Role != MemberRole.Joining && member.Phase == CatchUpPhase.CaughtUp && !view.IsChanging;
         return new CatchUpProgress
         {
@@ -37,7 +37,7 @@ internal sealed class CatchUpMeter(TimeProvider time)
                 left == 0 ? TimeSpan.Zero
                 : rate > 0 && left / rate < TimeSpan.MaxValue.TotalSeconds / 2 ? TimeSpan.FromSeconds(left / rate)
                 : null,
-            IsEnd = isArrived || member.Phase is CatchUpPhase.TooSlow or CatchUpPhase.Unfit or CatchUpPhase.Suspect,
+            IsEnd = isCaughtUp || member.Phase is CatchUpPhase.TooSlow or CatchUpPhase.Unfit or CatchUpPhase.Suspect,
         };
     }
 }

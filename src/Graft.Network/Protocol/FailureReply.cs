@@ -12,7 +12,7 @@ namespace Graft.Network;
 /// </remarks>
 /// <param name="Reason">The reason for the failure; <see cref="RejectReason.None"/> if the outcome is unknown.</param>
 /// <param name="Leader">The node to retry on, or null if there is no hint.</param>
-/// <param name="Write">Identifies the command, if its outcome is unknown.</param>
+/// <param name="Write">Identifies the command whose outcome is unknown, if any.</param>
 /// <param name="Text">The error message. Truncated to 4,096 bytes on the wire.</param>
 public readonly record struct FailureReply(RejectReason Reason, NodeId? Leader, WriteId Write, string Text)
 {

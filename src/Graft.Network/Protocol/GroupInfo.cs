@@ -15,7 +15,7 @@ namespace Graft.Network;
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="Applied">The node's applied index.</param>
 /// <param name="MembershipIndex">
-/// The log index of the configuration, which a conditional change is compared with.
+/// The log index of the configuration. A conditional membership change specifies this as the expected index.
 /// </param>
 /// <param name="Membership">The configuration.</param>
 /// <param name="Addresses">
@@ -43,7 +43,10 @@ public sealed record GroupInfo(
     /// </summary>
     public bool IsDeleted { get; init; }
 
-    /// <summary>The node's estimate of the session clock, in units of 100 ns, or zero if it has none.</summary>
+    /// <summary>
+    /// The node's estimate of the session clock (the replicated time by which sessions expire), in units of 100 ns, or
+    /// zero if unknown.
+    /// </summary>
     public long SessionClock { get; init; }
 
     /// <summary>Serializes the response to its wire format.</summary>

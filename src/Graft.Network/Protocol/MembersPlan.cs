@@ -6,7 +6,7 @@ namespace Graft.Network;
 
 /// <summary>
 /// The response to <see cref="CallMethod.PlanMembers"/>: a dry run that shows the effect of a membership change, or why
-/// it would be refused.
+/// the change would be rejected.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -20,8 +20,8 @@ public sealed record MembersPlan
     private const int TextBytesMax = 4096;
 
     /// <summary>
-    /// The planned request, conditional on the configuration index that the plan is based on. If you submit it
-    /// unchanged, it is refused when the configuration has changed in the meantime.
+    /// The planned request, conditional on the configuration index that the plan is based on. If you submit this
+    /// request unchanged and the configuration has changed in the meantime, the request is rejected.
     /// </summary>
     public required MembersRequest Request { get; init; }
 
@@ -39,12 +39,12 @@ public sealed record MembersPlan
     /// </summary>
     public NodeId? Successor { get; init; }
 
-    /// <summary>The reason that the change would be refused, or none if it would be accepted.</summary>
+    /// <summary>The reason that the change would be rejected, or none if the change would be accepted.</summary>
     public required MembershipRefusal Refusal { get; init; }
 
     /// <summary>
-    /// An explanation of the refusal: what was expected, what was found, and what to do. Empty if the change would be
-    /// accepted.
+    /// An explanation of the refusal, with the expected state, the actual state and the remedy. Empty if the change
+    /// would be accepted.
     /// </summary>
     public required string Why { get; init; }
 
@@ -69,7 +69,7 @@ public sealed record MembersPlan
     public byte[] Encode()
     {
         byte[] view = Now.Encode();
-        byte[] why = Text(Why);
+        byte[] explanation = Text(Why);
         byte[][] texts = [.. Warnings.Select(static warning => Text(warning.Text))];
         byte[] body = new byte[
             view.Length
@@ -77,7 +77,7 @@ public sealed record MembersPlan
                 + MembershipCodec.GetSize(After)
                 + 9
                 + 4
-                + why.Length
+                + explanation.Length
                 + texts.Sum(static text => 3 + text.Length)
         ];
         var writer = new WireWriter(body);
@@ -91,8 +91,8 @@ public sealed record MembersPlan
         }
 
         writer.Write((byte)Refusal);
-        writer.Write((ushort)why.Length);
-        writer.Write(why);
+        writer.Write((ushort)explanation.Length);
+        writer.Write(explanation);
         writer.Write((byte)texts.Length);
         for (int i = 0; i < texts.Length; i++)
         {
@@ -123,7 +123,7 @@ public sealed record MembersPlan
         byte flags = reader.ReadByte();
         NodeId? successor = flags == HasSuccessor ? new NodeId(reader.ReadUInt64()) : null;
         var refusal = (MembershipRefusal)reader.ReadByte();
-        string why = Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16()));
+        string explanation = Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16()));
         ImmutableArray<PlanWarning>.Builder warnings = ImmutableArray.CreateBuilder<PlanWarning>();
         int count = reader.ReadByte();
         for (int i = 0; i < count && !reader.HasFailed; i++)
@@ -141,7 +141,7 @@ public sealed record MembersPlan
                 After = after,
                 Successor = successor,
                 Refusal = refusal,
-                Why = why,
+                Why = explanation,
                 Warnings = warnings.ToImmutable(),
             };
     }

@@ -10,7 +10,8 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// <code>
-/// flags u8 (1 compare, 2 stop the removed, 4 force) · [expected index varint] · count u16 · per edit: verb u8, node u64
+/// flags u8 (1 compare, 2 stop the removed, 4 force) · [expected index varint] · count u16 · per edit: verb u8, node
+/// u64
 /// · count u16 · per address: node u64, length u8, UTF-8
 /// </code>
 /// The verbs are encoded as <c>add 1, add learner 2, add witness 3, promote 4, demote 5, remove 6</c>.
@@ -45,7 +46,7 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
     public ImmutableArray<(NodeId Node, NodeAddress Address)> Addresses { get; init; } = [];
 
     /// <summary>
-    /// Whether removed nodes are asked to stop. Otherwise a removed node reports its removal and stays idle.
+    /// Whether removed nodes are asked to shut down. Otherwise a removed node reports the removal and stays idle.
     /// </summary>
     public bool StopRemoved { get; init; }
 
@@ -93,7 +94,8 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
         return body[..writer.Position];
     }
 
-    // More than any configuration has members. The limit is needed because each edit scans the earlier ones.
+    // More edits than any configuration has members. The limit bounds the parsing cost, because adding an edit scans
+    // all earlier edits.
     private const int EditsMax = 2 * Membership.MembersMax;
 
     /// <summary>Parses the output of <see cref="Encode"/>. Never throws.</summary>

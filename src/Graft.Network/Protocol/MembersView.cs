@@ -15,7 +15,9 @@ namespace Graft.Network;
 /// </remarks>
 /// <param name="Leader">The leader.</param>
 /// <param name="Term">The leader's term.</param>
-/// <param name="Index">The log index of the configuration, which a conditional change is compared with.</param>
+/// <param name="Index">
+/// The log index of the configuration. A conditional membership change specifies this as the expected index.
+/// </param>
 /// <param name="Last">The last index of the leader's log.</param>
 /// <param name="Membership">The effective configuration.</param>
 /// <param name="IsChanging">Whether the configuration is joint or not yet committed.</param>
@@ -119,14 +121,14 @@ public sealed record MembersView(
         (string name, string address) = NodeAddress.Divide(
             Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte()))
         );
-        bool isSound =
+        bool isValid =
             !reader.HasFailed
             && phase <= (byte)CatchUpPhase.Suspect
             && flags <= Reachable
             && silent <= SilentMillisecondsMax
             && bytes <= long.MaxValue
             && total <= long.MaxValue;
-        return !isSound
+        return !isValid
             ? null
             : new MemberView
             {

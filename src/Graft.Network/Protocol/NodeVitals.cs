@@ -22,7 +22,7 @@ public sealed record NodeVitals
 
     private static readonly DateTimeOffset Latest = DateTimeOffset.MaxValue.AddDays(-1);
 
-    /// <summary>The node's name, or empty if it has none.</summary>
+    /// <summary>The node's name, or empty for an unnamed node.</summary>
     public string Name { get; init; } = "";
 
     /// <summary>The version of Graft that the node runs, or empty if not reported.</summary>
@@ -39,8 +39,8 @@ public sealed record NodeVitals
     public bool IsHalted { get; init; }
 
     /// <summary>
-    /// A notice about the node's SQLite library, such as that it is waiting for other nodes to be upgraded. Empty if
-    /// there is none.
+    /// A notice about the node's SQLite library, for example that the node is waiting for other nodes to be upgraded.
+    /// Empty if there is none.
     /// </summary>
     public string Library { get; init; } = "";
 
@@ -50,12 +50,12 @@ public sealed record NodeVitals
     /// </summary>
     public string TimeZone { get; init; } = "";
 
-    /// <summary>The addresses of the node's cluster that another cluster also uses. Empty if there are none.</summary>
+    /// <summary>The addresses of this cluster that another cluster also uses. Empty if there are none.</summary>
     public string AddressConflict { get; init; } = "";
 
     /// <summary>
-    /// A warning that nodes which this node was configured to join belong to a different cluster than its data. Empty
-    /// if there are none.
+    /// A warning that the configured join addresses lead to a different cluster than the one in this node's data
+    /// directory. Empty if the clusters match.
     /// </summary>
     public string OtherCluster { get; init; } = "";
 
@@ -65,14 +65,16 @@ public sealed record NodeVitals
     /// </summary>
     public string ConflictTables { get; init; } = "";
 
-    /// <summary>The location of the node's archive. Empty if it has none or its version does not report this.</summary>
+    /// <summary>
+    /// The location of the node's archive. Empty if the node has none or its version does not report this.
+    /// </summary>
     internal string Archive { get; init; } = "";
 
-    /// <summary>Why the node cannot use its archive, and what to do. Empty if the archive works.</summary>
+    /// <summary>Why the node cannot use the archive, and how to fix the problem. Empty if the archive works.</summary>
     internal string ArchiveTrouble { get; init; } = "";
 
     /// <summary>
-    /// The name of the unmodified application that the node runs while it is leader. Empty if there is none.
+    /// The name of the unmodified application that the node runs as leader. Empty if there is none.
     /// </summary>
     internal string Program { get; init; } = "";
 
@@ -83,21 +85,23 @@ public sealed record NodeVitals
     internal bool? IsProgramUp { get; init; }
 
     /// <summary>
-    /// Whether this machine has an application file that may be missing from the log. Null if the node has no
-    /// application.
+    /// Whether this machine has an application database file whose contents may be missing from the log. Null if the
+    /// node has no application.
     /// </summary>
     internal bool? HasProgramFile { get; init; }
 
-    /// <summary>The cluster setting <c>drop-table-cascade</c>; null if the cluster doesn't have it yet.</summary>
+    /// <summary>
+    /// The cluster setting <c>drop-table-cascade</c>, or null if the cluster doesn't have that setting yet.
+    /// </summary>
     internal bool? DropTableCascade { get; init; }
 
     /// <summary>
-    /// The databases that the program was started with, separated by slashes. Each name follows a <c>+</c> if the
-    /// machine has that file, and a <c>-</c> otherwise. Empty for nodes of 0.2.0.
+    /// The names of the databases that the application was started with, separated by slashes. Each name is prefixed
+    /// with <c>+</c> if this machine has the file, and with <c>-</c> otherwise. Empty for nodes of version 0.2.0.
     /// </summary>
     internal string ProgramDatabases { get; init; } = "";
 
-    /// <summary>The number of the program's last run on this machine.</summary>
+    /// <summary>The sequence number of the application's last run on this machine.</summary>
     internal long? ProgramLastRun { get; init; }
 
     /// <summary>How many database files on this machine have contents that the cluster may lack.</summary>
@@ -133,7 +137,7 @@ public sealed record NodeVitals
     /// <summary>The 99th percentile of log fsync latency, or null if there were no fsyncs.</summary>
     public TimeSpan? FlushSlow { get; init; }
 
-    /// <summary>When the node last served a full backup of its database, or null if it never has.</summary>
+    /// <summary>When the node last served a full database backup, or null if it has never served one.</summary>
     public DateTimeOffset? BackupAt { get; init; }
 
     /// <summary>
@@ -149,7 +153,8 @@ public sealed record NodeVitals
     public DateTimeOffset? CertificateExpires { get; init; }
 
     /// <summary>
-    /// The number of interactive transactions open on the node. Null if the node does not support them.
+    /// The number of interactive transactions open on the node. Null if the node does not support interactive
+    /// transactions.
     /// </summary>
     public long? OpenTransactions { get; init; }
 
@@ -159,13 +164,13 @@ public sealed record NodeVitals
     /// <summary>The number of database bytes retained outside the database file for open transactions.</summary>
     public long? TransactionBytes { get; init; }
 
-    /// <summary>The number of interactive transactions that the node has committed since it started.</summary>
+    /// <summary>The number of interactive transactions that the node has committed since startup.</summary>
     public long? TransactionsCommitted { get; init; }
 
     /// <summary>The number of interactive transactions that failed to commit because of a conflict.</summary>
     public long? TransactionConflicts { get; init; }
 
-    /// <summary>When the archive became unusable, or null if it works.</summary>
+    /// <summary>When the archive became unusable, or null if the archive works.</summary>
     internal DateTimeOffset? ArchiveTroubleSince { get; init; }
 
     /// <summary>
@@ -257,18 +262,18 @@ public sealed record NodeVitals
     public static NodeVitals? TryRead(ReadOnlySpan<byte> body)
     {
         var reader = new WireReader(body);
-        var read = new NodeVitals();
+        var vitals = new NodeVitals();
         while (reader.Remaining > 0 && !reader.HasFailed)
         {
             byte field = reader.ReadByte();
             if (field >= FirstText)
             {
                 string text = Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16()));
-                read = With(read, field, text);
+                vitals = With(vitals, field, text);
             }
             else if (reader.ReadVarint() is var number and <= long.MaxValue)
             {
-                read = With(read, field, (long)number);
+                vitals = With(vitals, field, (long)number);
             }
             else
             {
@@ -276,63 +281,63 @@ public sealed record NodeVitals
             }
         }
 
-        return reader.HasFailed ? null : read;
+        return reader.HasFailed ? null : vitals;
     }
 
-    private static NodeVitals With(NodeVitals read, byte field, string text) =>
+    private static NodeVitals With(NodeVitals vitals, byte field, string text) =>
         field switch
         {
-            FirstText => read with { Name = text },
-            FirstText + 1 => read with { Version = text },
-            FirstText + 2 => read with { Trouble = text },
-            FirstText + 3 => read with { Library = text },
-            FirstText + 4 => read with { TimeZone = text },
-            FirstText + 5 => read with { AddressConflict = text },
-            FirstText + 6 => read with { OtherCluster = text },
-            FirstText + 7 => read with { ConflictTables = text },
-            FirstText + 8 => read with { Archive = text },
-            FirstText + 9 => read with { ArchiveTrouble = text },
-            FirstText + 10 => read with { Program = text },
-            FirstText + 11 => read with { ProgramNotes = text },
-            FirstText + 12 => read with { ProgramDatabases = text },
-            _ => read,
+            FirstText => vitals with { Name = text },
+            FirstText + 1 => vitals with { Version = text },
+            FirstText + 2 => vitals with { Trouble = text },
+            FirstText + 3 => vitals with { Library = text },
+            FirstText + 4 => vitals with { TimeZone = text },
+            FirstText + 5 => vitals with { AddressConflict = text },
+            FirstText + 6 => vitals with { OtherCluster = text },
+            FirstText + 7 => vitals with { ConflictTables = text },
+            FirstText + 8 => vitals with { Archive = text },
+            FirstText + 9 => vitals with { ArchiveTrouble = text },
+            FirstText + 10 => vitals with { Program = text },
+            FirstText + 11 => vitals with { ProgramNotes = text },
+            FirstText + 12 => vitals with { ProgramDatabases = text },
+            _ => vitals,
         };
 
-    private static NodeVitals With(NodeVitals read, byte field, long number) =>
+    private static NodeVitals With(NodeVitals vitals, byte field, long number) =>
         field switch
         {
-            0 => read with { Clock = At(number) },
-            1 => read with { DiskFree = number },
-            2 => read with { DiskSize = number },
-            3 => read with { DatabaseBytes = number },
-            4 => read with { LogBytes = number },
-            5 => read with { Window = new TimeSpan(number) },
-            6 => read with { Commits = number },
-            7 => read with { CommitMedian = new TimeSpan(number) },
-            8 => read with { CommitSlow = new TimeSpan(number) },
-            9 => read with { FlushSlow = new TimeSpan(number) },
-            10 => read with { BackupAt = At(number) },
-            11 => read with { IsHalted = number != 0 },
-            12 => read with { MissingCopies = number },
-            13 => read with { FullCopies = number },
-            14 => read with { CertificateExpires = At(number) },
-            15 => read with { OpenTransactions = number },
-            16 => read with { OldestTransaction = new TimeSpan(number) },
-            17 => read with { TransactionBytes = number },
-            18 => read with { TransactionsCommitted = number },
-            19 => read with { TransactionConflicts = number },
-            20 => read with { ArchiveTroubleSince = At(number) },
-            21 => read with { ArchiveBehind = new TimeSpan(number) },
-            22 => read with { HasProgramFile = number != 0 },
-            23 => read with { IsProgramUp = number != 0 },
-            24 => read with { DropTableCascade = number != 0 },
-            25 => read with { ProgramLastRun = number },
-            26 => read with { ProgramUnreplicatedFiles = number },
-            _ => read,
+            0 => vitals with { Clock = At(number) },
+            1 => vitals with { DiskFree = number },
+            2 => vitals with { DiskSize = number },
+            3 => vitals with { DatabaseBytes = number },
+            4 => vitals with { LogBytes = number },
+            5 => vitals with { Window = new TimeSpan(number) },
+            6 => vitals with { Commits = number },
+            7 => vitals with { CommitMedian = new TimeSpan(number) },
+            8 => vitals with { CommitSlow = new TimeSpan(number) },
+            9 => vitals with { FlushSlow = new TimeSpan(number) },
+            10 => vitals with { BackupAt = At(number) },
+            11 => vitals with { IsHalted = number != 0 },
+            12 => vitals with { MissingCopies = number },
+            13 => vitals with { FullCopies = number },
+            14 => vitals with { CertificateExpires = At(number) },
+            15 => vitals with { OpenTransactions = number },
+            16 => vitals with { OldestTransaction = new TimeSpan(number) },
+            17 => vitals with { TransactionBytes = number },
+            18 => vitals with { TransactionsCommitted = number },
+            19 => vitals with { TransactionConflicts = number },
+            20 => vitals with { ArchiveTroubleSince = At(number) },
+            21 => vitals with { ArchiveBehind = new TimeSpan(number) },
+            22 => vitals with { HasProgramFile = number != 0 },
+            23 => vitals with { IsProgramUp = number != 0 },
+            24 => vitals with { DropTableCascade = number != 0 },
+            25 => vitals with { ProgramLastRun = number },
+            26 => vitals with { ProgramUnreplicatedFiles = number },
+            _ => vitals,
         };
 
-    private static long? Number(bool? yes) =>
-        yes switch
+    private static long? Number(bool? value) =>
+        value switch
         {
             null => null,
             true => 1,

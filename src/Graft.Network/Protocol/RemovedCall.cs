@@ -10,8 +10,8 @@ namespace Graft.Network;
 /// <param name="Index">The index of the committed configuration that no longer contains the node.</param>
 /// <param name="ShallStop">Whether the node is asked to stop.</param>
 /// <param name="Successors">
-/// The addresses of the remaining members. Anyone who missed the change may know only the removed node and ask it for
-/// them.
+/// The addresses of the remaining members. A client or node that missed the change may know only the removed node, and
+/// can get these addresses from that node.
 /// </param>
 public readonly record struct RemovedCall(
     LogIndex Index,

@@ -17,6 +17,6 @@ public static class ReplyStatus
     /// <summary>The read was not served and is safe to retry. The body is a <see cref="FailureReply"/>.</summary>
     public const ushort NotRead = 3;
 
-    /// <summary>The application rejected the query. The body is its error message.</summary>
+    /// <summary>The application rejected the query. The body is the application's error message.</summary>
     public const ushort QueryFailed = 4;
 }

@@ -6,19 +6,19 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// The membership API of a group: lists and changes its members. Behaves the same, with the same exceptions, on a node
-/// and on a client.
+/// The API for listing and changing a group's members. Behaves the same, with the same exceptions, on a node and on a
+/// client.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Requests are routed to the leader. A change is not resent once it may have been received: after an
-/// unknown outcome, check with <see cref="ListAsync"/> and decide whether to retry. A change that specifies the
-/// expected configuration index is safe to retry.
+/// Thread-safe. Requests are routed to the leader. A change that may have been received is not resent: after an unknown
+/// outcome, check with <see cref="ListAsync"/> and decide whether to retry. A change that specifies the expected
+/// configuration index is safe to retry.
 /// </remarks>
 public sealed class Roster
 {
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(100);
 
-    // A poll may be lost together with the leader that it was sent to.
+    // A poll gets no response if the leader fails in the meantime, so allow a few retries.
     private const int PollRetriesMax = 3;
 
     private readonly Func<ushort, byte[], TimeSpan, CancellationToken, ValueTask<WriteResult>> _callLeader;
@@ -26,7 +26,7 @@ public sealed class Roster
 
     /// <summary>Creates the membership API on top of a transport to the group.</summary>
     /// <param name="ask">
-    /// Sends a call to the leader and returns its response. Its arguments are the method, the body, the overall timeout
+    /// Sends a call to the leader and returns the response. The arguments are the method, the body, the overall timeout
     /// (zero for the default) and a cancellation token.
     /// </param>
     /// <param name="time">The clock.</param>
@@ -42,7 +42,7 @@ public sealed class Roster
     /// <exception cref="UnknownOutcomeException">
     /// The leader's response is in a format that this version cannot read. The call is read-only, so nothing changed.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public async Task<MembersView> ListAsync(TimeSpan timeout = default, CancellationToken cancellation = default)
     {
         WriteResult listed;
@@ -50,13 +50,13 @@ public sealed class Roster
         {
             listed = await _callLeader(CallMethod.ListMembers, [], timeout, cancellation);
         }
-        catch (UnknownOutcomeException unanswered)
+        catch (UnknownOutcomeException exception)
         {
-            // The call is read-only, so there is no outcome to be in doubt about.
-            throw new RejectedException(RejectReason.TimedOut, unanswered.Message);
+            // The call is read-only, so a missing response is a plain timeout rather than an unknown outcome.
+            throw new RejectedException(RejectReason.TimedOut, exception.Message);
         }
 
-        return MembersView.TryRead(listed.Answer.Span) ?? throw Unreadable("a list of members");
+        return MembersView.TryRead(listed.Answer.Span) ?? throw Unreadable("a member list");
     }
 
     /// <summary>Performs a dry run of a membership change.</summary>
@@ -64,14 +64,14 @@ public sealed class Roster
     /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
     /// <param name="cancellation">Cancels the call.</param>
     /// <returns>
-    /// The members and fault tolerance before and after the change, with any warnings. A refusal is returned with its
-    /// reason, not thrown.
+    /// The members and fault tolerance before and after the change, with any warnings. If the change would be rejected,
+    /// the plan contains the reason and no exception is thrown.
     /// </returns>
     /// <exception cref="RejectedException">No leader responded in time.</exception>
     /// <exception cref="UnknownOutcomeException">
     /// The leader's response is in a format that this version cannot read. Nothing was changed.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public async Task<MembersPlan> PlanAsync(
         MembersRequest request,
         TimeSpan timeout = default,
@@ -84,17 +84,17 @@ public sealed class Roster
         {
             planned = await _callLeader(CallMethod.PlanMembers, request.Encode(), timeout, cancellation);
         }
-        catch (UnknownOutcomeException unanswered)
+        catch (UnknownOutcomeException exception)
         {
-            throw new RejectedException(RejectReason.TimedOut, unanswered.Message);
+            throw new RejectedException(RejectReason.TimedOut, exception.Message);
         }
 
-        return MembersPlan.TryRead(planned.Answer.Span, request) ?? throw Unreadable("a plan");
+        return MembersPlan.TryRead(planned.Answer.Span, request) ?? throw Unreadable("a membership plan");
     }
 
     /// <summary>
     /// Changes the membership, applying all edits in one step. A node added as a voter starts as a learner and is
-    /// promoted once it has caught up; use <see cref="FollowAsync"/> to track it.
+    /// promoted after catching up. Use <see cref="FollowAsync"/> to track the progress.
     /// </summary>
     /// <param name="request">
     /// The change. Pass a plan's <see cref="MembersPlan.Request"/> to either get the planned change or a refusal.
@@ -108,9 +108,11 @@ public sealed class Roster
     /// The change was not started; the code and message give the reason. Some of <see cref="MembersRequest.Addresses"/>
     /// may have been announced.
     /// </exception>
-    /// <exception cref="RejectedException">No leader accepted the change in time. It was not started.</exception>
+    /// <exception cref="RejectedException">
+    /// No leader accepted the change in time. The change was not started.
+    /// </exception>
     /// <exception cref="UnknownOutcomeException">The change may have started and may still complete.</exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled. The outcome is unknown.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled. The outcome is unknown.</exception>
     public async Task<MembersChanged> ChangeAsync(
         MembersRequest request,
         TimeSpan timeout = default,
@@ -119,13 +121,13 @@ public sealed class Roster
     {
         ArgumentNullException.ThrowIfNull(request);
         WriteResult changed = await _callLeader(CallMethod.ChangeMembers, request.Encode(), timeout, cancellation);
-        ImmutableArray<NodeId>.Builder told = ImmutableArray.CreateBuilder<NodeId>();
+        ImmutableArray<NodeId>.Builder notified = ImmutableArray.CreateBuilder<NodeId>();
         for (ReadOnlyMemory<byte> rest = changed.Answer; rest.Length >= sizeof(ulong); rest = rest[sizeof(ulong)..])
         {
-            told.Add(new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(rest.Span)));
+            notified.Add(new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(rest.Span)));
         }
 
-        return new MembersChanged(changed.Index, told.ToImmutable());
+        return new MembersChanged(changed.Index, notified.ToImmutable());
     }
 
     /// <summary>Records a member's new address in the log. The member keeps its identity and role.</summary>
@@ -140,9 +142,9 @@ public sealed class Roster
     /// No leader accepted the update in time. The address was not recorded.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">
-    /// The update may or may not be in the log. It is safe to retry.
+    /// The update may or may not be in the log. Retrying is safe.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async Task MoveAsync(
         NodeId node,
         NodeAddress address,
@@ -155,18 +157,18 @@ public sealed class Roster
             cancellation
         );
 
-    /// <summary>Reports a member's catch-up progress until it has caught up or cannot do so.</summary>
+    /// <summary>Reports a member's catch-up progress until the member has caught up or cannot do so.</summary>
     /// <param name="node">The member.</param>
     /// <param name="cancellation">Stops the enumeration.</param>
     /// <returns>
-    /// Ten progress reports per second. The last has <see cref="CatchUpProgress.IsEnd"/> set. The sequence also ends if
-    /// the member is too slow, and the member then keeps its current role.
+    /// Ten progress reports per second. The last report has <see cref="CatchUpProgress.IsEnd"/> set. The sequence also
+    /// ends if the member is too slow, in which case the member's role does not change.
     /// </returns>
     /// <exception cref="MembershipRefusedException">The node is not, or is no longer, a member.</exception>
     /// <exception cref="RejectedException">
     /// No leader responded in time four times in a row, or the rejection is permanent.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async IAsyncEnumerable<CatchUpProgress> FollowAsync(
         NodeId node,
         [EnumeratorCancellation] CancellationToken cancellation = default
@@ -179,7 +181,7 @@ public sealed class Roster
             MemberView member = view.Find(node)
                 ?? throw new MembershipRefusedException(
                     MembershipRefusal.NotMember,
-                    $"{node} is no member; the members are {view.Membership}.",
+                    $"{node} is not a member. The current members are {view.Membership}.",
                     view.Index,
                     view.Leader
                 );
@@ -195,14 +197,16 @@ public sealed class Roster
     }
 
     /// <summary>
-    /// Replaces one node with another. The new node catches up as a learner, and then a single change promotes it and
-    /// removes the old node.
+    /// Replaces one node with another. The new node catches up as a learner, and then a single change promotes the new
+    /// node and removes the old one.
     /// </summary>
     /// <param name="outgoing">The node to remove.</param>
     /// <param name="incoming">
     /// The replacement: an existing learner, or a node waiting at <paramref name="address"/>.
     /// </param>
-    /// <param name="address">The new node's address, if it is not a member yet and has not announced one.</param>
+    /// <param name="address">
+    /// The address of the new node, if that node is not a member yet and has not announced an address.
+    /// </param>
     /// <param name="stopRemoved">Whether the old node is asked to stop.</param>
     /// <param name="progress">Receives the new node's catch-up progress.</param>
     /// <param name="cancellation">
@@ -210,14 +214,14 @@ public sealed class Roster
     /// </param>
     /// <exception cref="MembershipRefusedException">
     /// The replacement was not started, or the new node is too slow (<see cref="MembershipRefusal.NotCaughtUp"/>). In
-    /// the latter case it remains a learner and can be removed.
+    /// the latter case the new node remains a learner and can be removed.
     /// </exception>
     /// <exception cref="RejectedException">
     /// No leader accepted a step in time. The new node may already be a learner; check with <see cref="ListAsync"/> and
     /// call again.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">A step may have started.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<MembersChanged> ReplaceAsync(
         NodeId outgoing,
         NodeId incoming,
@@ -232,7 +236,7 @@ public sealed class Roster
         {
             throw new MembershipRefusedException(
                 MembershipRefusal.NotMember,
-                $"{outgoing} is to be replaced and is no member; the members are {view.Membership}.",
+                $"Cannot replace {outgoing} because it is not a member. The current members are {view.Membership}.",
                 view.Index,
                 view.Leader
             );
@@ -259,7 +263,7 @@ public sealed class Roster
         {
             throw new MembershipRefusedException(
                 MembershipRefusal.NotCaughtUp,
-                $"{outgoing} wasn't replaced: {last}",
+                $"{outgoing} was not replaced because the new node did not catch up: {last}",
                 view.Index,
                 view.Leader
             );
@@ -285,13 +289,14 @@ public sealed class Roster
             {
                 return await ListAsync(default, cancellation);
             }
-            catch (RejectedException passing) when (failures < PollRetriesMax && WriteAttempt.IsPassing(passing.Reason))
+            catch (RejectedException rejection)
+                when (failures < PollRetriesMax && WriteAttempt.IsPassing(rejection.Reason))
             {
                 await Task.Delay(FollowInterval, _time, cancellation);
             }
         }
     }
 
-    private static UnknownOutcomeException Unreadable(string what) =>
-        new($"The leader answered with something else than {what} that this version knows.", default);
+    private static UnknownOutcomeException Unreadable(string expected) =>
+        new($"The leader's response is not {expected} in a format that this version knows.", default);
 }

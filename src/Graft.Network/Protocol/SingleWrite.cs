@@ -3,18 +3,19 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// A single-use session that its only write opens implicitly. It costs one log entry, where a regular session would
-/// cost three.
+/// A single-use session, which is opened implicitly by the one write that uses it. Such a write costs one log entry,
+/// where a regular session would cost three.
 /// </summary>
 /// <remarks>
 /// <para>
-/// The caller picks the session id from 63 random bits. The write's sequence number is the session clock value until
-/// which the group remembers it. Each attempt therefore shows whether the group can still know about an earlier
-/// attempt. An attempt after that time is rejected and never executed again.
+/// The caller picks the session ID from 63 random bits. The write's sequence number is an expiry time: the session
+/// clock value until which the group remembers the write. Each attempt therefore shows whether the group can still know
+/// about an earlier attempt. An attempt after the expiry time is rejected, so the write is never executed twice.
 /// </para>
 /// <para>
-/// This holds only if the group never forgets the session early. It is therefore not closed, kept alive or evicted. At
-/// the limit on such sessions, the next write is rejected and its caller opens a regular session.
+/// This guarantee holds only if the group never forgets the session early, so a single-use session is never closed,
+/// kept alive or evicted. When the limit on such sessions is reached, the next write is rejected and the caller opens a
+/// regular session.
 /// </para>
 /// </remarks>
 public static class SingleWrite
@@ -22,7 +23,8 @@ public static class SingleWrite
     /// <summary>The maximum time by which the expiry may be ahead of the session clock.</summary>
     public static readonly TimeSpan LifetimeMax = TimeSpan.FromHours(1);
 
-    // A regular session's id is the index of the entry that opened it, and no log grows this long.
+    // The bit that marks a single-use session. A regular session's ID is the index of the opening entry, and no log
+    // grows long enough to set this bit.
     private const ulong Mark = 1UL << 63;
 
     /// <summary>Returns whether a session id denotes a single-use session.</summary>

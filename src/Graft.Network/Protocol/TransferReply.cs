@@ -13,11 +13,11 @@ public static class TransferReply
     /// <summary>Serializes a transfer result to its wire format.</summary>
     public static byte[] Encode(in TransferResult result)
     {
-        byte[] answer = new byte[Size];
-        var writer = new WireWriter(answer);
+        byte[] body = new byte[Size];
+        var writer = new WireWriter(body);
         writer.Write(result.Target.Value);
         writer.Write((byte)result.Outcome);
-        return answer;
+        return body;
     }
 
     /// <summary>Tries to parse the output of <see cref="Encode"/>. Never throws.</summary>

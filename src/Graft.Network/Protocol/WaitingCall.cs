@@ -10,14 +10,14 @@ namespace Graft.Network;
 /// </summary>
 /// <param name="ShallFound">
 /// True to make the node bootstrap a cluster once all listed nodes have confirmed that they have no data. False to only
-/// ask what it is waiting for.
+/// query the node's status.
 /// </param>
 /// <param name="Others">The nodes that must first confirm that they have no data.</param>
 public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAddress> Others)
 {
     /// <summary>
-    /// The placeholder id of every node that has no data, and thus no id of its own, and is waiting for a cluster. A
-    /// node that has data refuses connections that expect this id with <see cref="RefusalCode.OtherNode"/>.
+    /// The placeholder ID of every node that is waiting for a cluster and has no data, and thus no ID yet. A node that
+    /// has data rejects connections that expect this ID with <see cref="RefusalCode.OtherNode"/>.
     /// </summary>
     public static readonly NodeId Expected = new(ulong.MaxValue);
 
@@ -31,7 +31,7 @@ public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAd
         if (Others.Length > byte.MaxValue)
         {
             throw new InvalidOperationException(
-                $"{Others.Length} addresses are more than the {byte.MaxValue} that a call may name."
+                $"The request must contain at most {byte.MaxValue} addresses, but contains {Others.Length}."
             );
         }
 

@@ -8,10 +8,10 @@ namespace Graft.Network;
 /// </summary>
 /// <param name="IsFounding">Whether the node has been asked to bootstrap a cluster.</param>
 /// <param name="Life">
-/// A random number that identifies the process, so that a node can detect that it has called itself under another name.
+/// A random number that identifies the process, so that a node can detect a call to itself under another host name.
 /// </param>
 /// <param name="Address">The node's advertised address.</param>
-/// <param name="Reason">A sentence that describes what the node is waiting for.</param>
+/// <param name="Reason">A sentence that explains why the node is still waiting.</param>
 public readonly record struct WaitingReply(bool IsFounding, ulong Life, string Address, string Reason)
 {
     private const int ReasonBytesMax = 4096;
@@ -38,11 +38,11 @@ public readonly record struct WaitingReply(bool IsFounding, ulong Life, string A
     {
         var reader = new WireReader(body);
         byte flags = reader.ReadByte();
-        ulong life = reader.ReadUInt64();
+        ulong processId = reader.ReadUInt64();
         string address = Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadByte()));
         reply = new WaitingReply(
             flags == 1,
-            life,
+            processId,
             address,
             Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16()))
         );

@@ -2,15 +2,17 @@ namespace Graft.Network;
 
 /// <summary>The outcome of one attempt to send a write.</summary>
 /// <remarks>
-/// An attempt is known to have had no effect only if the request was never sent or a node explicitly rejected it. After
-/// any other failure, the outcome is unknown (bug museum I01).
+/// An attempt is known to have had no effect only if the request was never sent or was explicitly rejected by a node.
+/// After any other failure, the outcome is unknown (bug I01 in docs/internals/museum.md).
 /// </remarks>
 public readonly record struct WriteAttempt
 {
     /// <summary>The result, if the write was executed.</summary>
     public WriteResult? Result { get; private init; }
 
-    /// <summary>The reason that this attempt was rejected, or <see cref="RejectReason.None"/> if it was not.</summary>
+    /// <summary>
+    /// The reason that this attempt was rejected, or <see cref="RejectReason.None"/> if there was no rejection.
+    /// </summary>
     public RejectReason Reason { get; private init; }
 
     /// <summary>Whether the failure is permanent: a retry on any node would fail in the same way.</summary>
@@ -22,7 +24,7 @@ public readonly record struct WriteAttempt
     /// <summary>Whether the write may have been executed although no result was received.</summary>
     public bool MayBeDone { get; private init; }
 
-    /// <summary>Whether the write was executed but its result is too large to retrieve.</summary>
+    /// <summary>Whether the write was executed but the result is too large to retrieve.</summary>
     public bool IsAnswerLost => MayBeDone && IsFinal && !IsForgotten;
 
     /// <summary>
@@ -60,22 +62,22 @@ public readonly record struct WriteAttempt
     /// <summary>Creates an attempt whose request was never sent.</summary>
     public static WriteAttempt NotSent(string why) => new() { Text = why };
 
-    /// <summary>Creates an attempt that was abandoned after its request may have been received.</summary>
+    /// <summary>Creates an attempt that was abandoned, and whose request may have been received.</summary>
     public static WriteAttempt Abandoned(string why) => new() { Text = why, MayBeDone = true };
 
-    /// <summary>Awaits a call and classifies its response.</summary>
+    /// <summary>Awaits a call and classifies the response.</summary>
     /// <param name="from">The name of the called node, for error messages.</param>
     /// <param name="call">The pending call.</param>
-    /// <exception cref="OperationCanceledException">The caller cancelled the call.</exception>
+    /// <exception cref="OperationCanceledException">The caller canceled the call.</exception>
     public static async ValueTask<WriteAttempt> OfAsync(string from, ValueTask<CallReply> call)
     {
         try
         {
             return Read(from, await call);
         }
-        catch (CallNotSentException unsent)
+        catch (CallNotSentException exception)
         {
-            return NotSent(unsent.Message);
+            return NotSent(exception.Message);
         }
         catch (CallUnansweredException unanswered)
         {
@@ -120,7 +122,7 @@ public readonly record struct WriteAttempt
             default:
                 return new WriteAttempt
                 {
-                    Text = $"{from} failed to answer (status {reply.Status:x}).",
+                    Text = $"{from} did not return a valid response (status {reply.Status:x}).",
                     MayBeDone = true,
                 };
         }

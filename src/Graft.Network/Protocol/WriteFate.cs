@@ -3,8 +3,8 @@ namespace Graft.Network;
 /// <summary>Tracks the overall outcome of a write across its attempts.</summary>
 /// <remarks>
 /// (F1) Once an attempt may have been executed, a later rejection does not prove that the write had no effect, because
-/// it covers only the later attempt. The exception is <see cref="RejectReason.Fenced"/>, which the log decides for the
-/// sequence number and thus for all attempts.
+/// that rejection covers only the later attempt. The exception is <see cref="RejectReason.Fenced"/>: a fence is
+/// recorded in the log for the sequence number, and thus covers all attempts.
 /// <para>
 /// (F2) A write without a sequence number is not resent once it may have been executed. A write with one is resent
 /// under the same number.
@@ -24,8 +24,8 @@ public sealed class WriteFate(string nothing, bool mayBeDone = false)
 
     /// <summary>Records a failed attempt and decides whether the write may be retried.</summary>
     /// <param name="attempt">The attempt.</param>
-    /// <param name="write">Identifies the write. A session of zero means that it has no sequence number.</param>
-    /// <returns>The exception to fail the write with, or null if it may be retried.</returns>
+    /// <param name="write">Identifies the write. A session of zero means that the write has no sequence number.</param>
+    /// <returns>The exception to fail the write with, or null if the write may be retried.</returns>
     public GraftException? Judge(in WriteAttempt attempt, in WriteId write)
     {
         MayBeDone = attempt.MayBeDone || (MayBeDone && !Planted.LaterRefusalCounts);
@@ -58,7 +58,7 @@ public sealed class WriteFate(string nothing, bool mayBeDone = false)
             return Refused();
         }
 
-        string text = $"No leader of {group} took the command in time. {Last.Text}";
+        string text = $"No leader of {group} accepted the command before the timeout. {Last.Text}";
         return Last.Reason == RejectReason.Overloaded
             ? new OverloadedException(text, Last.RetryAfter)
             : new RejectedException(
@@ -74,7 +74,7 @@ public sealed class WriteFate(string nothing, bool mayBeDone = false)
             : new RejectedException(Last.Reason, Last.Text, Last.Leader);
 
     private UnknownOutcomeException Unknown(in WriteId write) =>
-        new(Last.IsAnswerLost ? Last.Text : $"Nobody told what became of the command. {Last.Text}", write)
+        new(Last.IsAnswerLost ? Last.Text : $"The outcome of the command is unknown. {Last.Text}", write)
         {
             IsAnswerLost = Last.IsAnswerLost,
             IsForgotten = Last.IsForgotten,

@@ -16,14 +16,14 @@ public enum WriteForm : byte
     KeepAlive = 4,
 
     /// <summary>
-    /// Guarantees that a sequenced command that has not been applied before this entry is never applied.
+    /// Fences off a sequence number: if that command has not been applied before this entry, it is never applied.
     /// </summary>
     Fence = 5,
 
     /// <summary>Announces a node's address.</summary>
     Announce = 6,
 
-    /// <summary>Makes every node compute a digest of its state as of this entry.</summary>
+    /// <summary>Makes every node compute a state digest as of this entry.</summary>
     CompareStates = 7,
 
     /// <summary>Reports the digest that a node computed.</summary>
@@ -35,6 +35,6 @@ public enum WriteForm : byte
     /// <summary>Deletes a group from the cluster. Appears only in the first group's log.</summary>
     DeleteGroup = 10,
 
-    /// <summary>Makes all nodes skip an earlier entry that crashes any process that applies it.</summary>
+    /// <summary>Makes all nodes skip an earlier entry that crashes the process when applied.</summary>
     SkipEntry = 11,
 }

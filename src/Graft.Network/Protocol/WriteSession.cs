@@ -6,13 +6,13 @@ namespace Graft.Network;
 /// <remarks>
 /// <para>(N1) Within a session, each sequence number is assigned to one write and never reused.</para>
 /// <para>
-/// (N2) The outstanding numbers span at most <see cref="SpanMax"/>. The group caches that many results per session, so
-/// one more would evict the lowest and lose its outcome.
+/// (N2) The outstanding sequence numbers span at most <see cref="SpanMax"/>. The group caches that many results per
+/// session, so one more number would evict the lowest number's result, and that outcome would be lost.
 /// </para>
 /// <para>
-/// (N3) A number whose outcome is unknown stays outstanding, so that the group keeps its result for a later query. When
-/// such a number blocks new ones, the session is retired and the next write opens another. The old session lives until
-/// it expires.
+/// (N3) A sequence number whose outcome is unknown stays outstanding, so that the group keeps the result for a later
+/// query. When such a number blocks new ones, the session is retired and the next write opens another. The group keeps
+/// the old session until it expires.
 /// </para>
 /// Thread-safe.
 /// </remarks>
@@ -62,7 +62,7 @@ public sealed class WriteSession
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The session id, or null if no session was opened in time.</returns>
     /// <exception cref="OperationCanceledException">
-    /// The wait was cancelled. A session may still be opened, and the next write uses it. Exceptions from
+    /// The wait was canceled. A session may still be opened, for the next write to use. Exceptions from
     /// <paramref name="open"/> also propagate.
     /// </exception>
     public async ValueTask<ulong?> OpenAsync(
@@ -130,7 +130,7 @@ public sealed class WriteSession
         }
     }
 
-    /// <summary>Marks a sequence number as complete. Its result will not be requested again.</summary>
+    /// <summary>Marks a sequence number as complete. The result will not be requested again.</summary>
     public void Answered(ulong session, ulong number)
     {
         lock (_gate)
@@ -193,9 +193,9 @@ public sealed class WriteSession
 
     private bool TryGetLowest(out ulong number, out bool isUnresolved)
     {
-        foreach ((ulong lowest, bool isLeft) in _outstanding)
+        foreach ((ulong lowest, bool hasUnknownOutcome) in _outstanding)
         {
-            (number, isUnresolved) = (lowest, isLeft);
+            (number, isUnresolved) = (lowest, hasUnknownOutcome);
             return true;
         }
 

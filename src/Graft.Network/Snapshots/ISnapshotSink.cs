@@ -2,7 +2,8 @@ namespace Graft.Network;
 
 /// <summary>Receives a fetched snapshot.</summary>
 /// <remarks>
-/// Methods are called on the fetch's loop, one at a time. An exception aborts the fetch and propagates to its caller.
+/// Methods are called on the fetch's loop, one at a time. An exception aborts the fetch and propagates to the code that
+/// started the fetch.
 /// </remarks>
 public interface ISnapshotSink
 {
@@ -11,7 +12,7 @@ public interface ISnapshotSink
     /// </summary>
     long ResumeOffset { get; }
 
-    /// <summary>Called when the sender has confirmed that it has the snapshot.</summary>
+    /// <summary>Called when the sender has confirmed that the snapshot is available.</summary>
     /// <param name="totalBytes">The total size of the snapshot, in bytes.</param>
     /// <param name="checksum">
     /// An opaque checksum of the whole snapshot. A different checksum means a different file.

@@ -14,10 +14,11 @@ public sealed class SnapshotFetcher
     private readonly IHelloPolicy _policy;
 
     /// <summary>
-    /// Creates a fetcher. It holds no connection between fetches, and any number of fetches may run concurrently.
+    /// Creates a fetcher. No connection is kept between fetches, and any number of fetches may run concurrently.
     /// </summary>
     /// <param name="options">
-    /// The fetching node's identity, its connection timeouts and <see cref="EndpointOptions.SnapshotPatience"/>.
+    /// The fetching node's identity, the connection timeouts, and the stall timeout
+    /// (<see cref="EndpointOptions.SnapshotPatience"/>).
     /// </param>
     /// <param name="network">The transport.</param>
     /// <param name="time">The clock.</param>
@@ -31,11 +32,11 @@ public sealed class SnapshotFetcher
     /// <param name="group">The snapshot's group.</param>
     /// <param name="last">The last entry that the snapshot includes.</param>
     /// <param name="sink">Receives the bytes.</param>
-    /// <param name="cancellation">Closes the connection. The sink keeps the bytes that it has received.</param>
+    /// <param name="cancellation">Closes the connection. The sink keeps the bytes received so far.</param>
     /// <returns>
     /// The outcome and the number of bytes received. Network and sender failures are returned, not thrown.
     /// </returns>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async ValueTask<SnapshotFetch> FetchAsync(
         NodeAddress address,
         NodeId node,
@@ -119,12 +120,13 @@ public sealed class SnapshotFetcher
         return watch.HasExpired
             ? Ended(
                 SnapshotFetchOutcome.Stalled,
-                $"No byte came for {_options.SnapshotPatience.TotalSeconds:0.###} s.",
+                "The snapshot transfer timed out: no data was received for "
+                    + $"{_options.SnapshotPatience.TotalSeconds:0.###} s.",
                 transfer.Received
             )
             : Ended(
                 SnapshotFetchOutcome.Lost,
-                dialed.Reader.Error ?? "The sender has closed the connection.",
+                dialed.Reader.Error ?? "The sender closed the connection.",
                 transfer.Received
             );
     }

@@ -2,14 +2,15 @@ namespace Graft.Network;
 
 /// <summary>Limits the number of concurrent outgoing snapshots and their combined rate.</summary>
 /// <remarks>
-/// The rate limit preserves network and disk bandwidth for writes. It is relaxed while
+/// The rate limit preserves network and disk bandwidth for writes. The limit is relaxed while
 /// <see cref="EndpointOptions.CountWrites"/> shows that the node has no writes.
 /// </remarks>
 internal sealed class SnapshotLimits(int snapshotsMax, long bytesPerSecond, TimeProvider time, Func<long>? countWrites)
 {
     private const int QuietFactor = 16;
 
-    // Longer than the gap between a client's receiving a response and sending its next write.
+    // How long without writes before the node counts as idle. Longer than the gap between one response and a busy
+    // client's next write.
     private static readonly TimeSpan QuietAfter = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();

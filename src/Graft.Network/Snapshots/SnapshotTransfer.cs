@@ -29,20 +29,20 @@ internal sealed class SnapshotTransfer
             FrameType.FetchRefused
                 when SnapshotCodec.TryReadRefusal(body.ToArray(), out SnapshotRefusal refusal, out string text) =>
                 new SnapshotFetch(SnapshotFetchOutcome.Refused, refusal, text, Received),
-            _ => Ended(SnapshotFetchOutcome.Lost, $"A frame of type {type} came where none may."),
+            _ => Ended(SnapshotFetchOutcome.Lost, $"The sender sent an unexpected frame of type {type}."),
         };
 
     private SnapshotFetch? Begin(ReadOnlySpan<byte> body)
     {
         if (!SnapshotCodec.TryReadHeader(body, out long total, out uint checksum) || total < _offset)
         {
-            return Ended(SnapshotFetchOutcome.Lost, "The header of the snapshot can't be read.");
+            return Ended(SnapshotFetchOutcome.Lost, "The snapshot header is invalid.");
         }
 
         _total = total;
         return _sink.Begin(total, checksum)
             ? null
-            : Ended(SnapshotFetchOutcome.SinkRefused, "The sink has begun another file.");
+            : Ended(SnapshotFetchOutcome.SinkRefused, "The partial download belongs to a different snapshot file.");
     }
 
     private SnapshotFetch? Write(in ReadOnlySequence<byte> body)
@@ -50,20 +50,26 @@ internal sealed class SnapshotTransfer
         Span<byte> head = stackalloc byte[SnapshotCodec.ChunkHeadBytes];
         if (body.Length <= head.Length)
         {
-            return Ended(SnapshotFetchOutcome.Lost, "A chunk is empty.");
+            return Ended(SnapshotFetchOutcome.Lost, "The sender sent an empty snapshot chunk.");
         }
 
         body.Slice(0, head.Length).CopyTo(head);
         if (!SnapshotCodec.TryReadOffset(head, out long at) || at != _offset || body.Length - head.Length > _total - at)
         {
-            return Ended(SnapshotFetchOutcome.Lost, $"A chunk isn't the one that follows at {_offset}.");
+            return Ended(
+                SnapshotFetchOutcome.Lost,
+                $"A snapshot chunk has the wrong offset or length; expected a chunk at offset {_offset}."
+            );
         }
 
         foreach (ReadOnlyMemory<byte> part in body.Slice(head.Length))
         {
             if (!_sink.Write(_offset, part.Span))
             {
-                return Ended(SnapshotFetchOutcome.SinkRefused, $"The sink refused the bytes at {_offset}.");
+                return Ended(
+                    SnapshotFetchOutcome.SinkRefused,
+                    $"The snapshot data at offset {_offset} is invalid or could not be stored."
+                );
             }
 
             _offset += part.Length;

@@ -8,7 +8,7 @@ namespace Graft.Network;
 
 /// <summary>Loads our certificate and the trusted authorities, and reloads them when their files change.</summary>
 /// <remarks>
-/// Compares file contents, not timestamps, because a copy may preserve its timestamp and a clock may go backwards. If a
+/// Compares file contents, not timestamps, because a copy may preserve the timestamp and a clock may go backward. If a
 /// file is unreadable, for example because it is half written, the previous certificate stays in use.
 /// </remarks>
 internal sealed class CertificateFiles
@@ -45,7 +45,8 @@ internal sealed class CertificateFiles
             {
                 Refresh_NeedsLock();
             }
-            // No problem with a file, such as a missing key, justifies losing the current certificate.
+            // Catch everything: no problem with a file, such as a missing key, justifies discarding the current
+            // certificate.
 #pragma warning disable CA1031
             catch (Exception exception)
 #pragma warning restore CA1031
@@ -53,7 +54,8 @@ internal sealed class CertificateFiles
                 if (_bytes is null)
                 {
                     throw new IOException(
-                        $"The certificate {_options.CertificatePath ?? _options.AuthorityPath} can't be read: {exception.Message}",
+                        $"Can't load the certificate {_options.CertificatePath ?? _options.AuthorityPath}: "
+                            + $"{exception.Message}",
                         exception
                     );
                 }
@@ -62,7 +64,8 @@ internal sealed class CertificateFiles
                 {
                     _lastError = exception.Message;
                     Notify(
-                        $"{_options.CertificatePath} can't be read, and the certificate of before stays: {exception.Message}"
+                        $"Can't reload the certificate {_options.CertificatePath}, so the previous certificate "
+                            + $"remains in use: {exception.Message}"
                     );
                 }
             }
@@ -79,15 +82,15 @@ internal sealed class CertificateFiles
         (SslStreamCertificateContext? own, X509ChainPolicy? policy) = Read();
         return new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = own ?? throw new IOException("Who listens with TLS needs a certificate."),
+            ServerCertificateContext = own ?? throw new IOException("A TLS listener must have a certificate."),
             ClientCertificateRequired = _options.RequiresClientCertificate,
             CertificateChainPolicy = policy,
         };
     }
 
     /// <summary>
-    /// Returns when our certificate or the last authority expires, whichever is earlier, or null if the files have
-    /// never been loaded.
+    /// Returns the expiry time of our certificate or of the longest-lived certificate authority, whichever is earlier,
+    /// or null if the files have never been loaded.
     /// </summary>
     internal DateTimeOffset? GetExpiry()
     {
@@ -131,30 +134,31 @@ internal sealed class CertificateFiles
             authorities.ImportFromPem(Text(bytes[2]));
             if (authorities.Count == 0)
             {
-                throw new CryptographicException($"{_options.AuthorityPath} holds no certificate.");
+                throw new CryptographicException($"{_options.AuthorityPath} does not contain a PEM certificate.");
             }
         }
 
-        // Describe the certificate before installing it, so that unreadable names also keep the previous one in use.
+        // Format the description before installing the certificate. If reading the certificate's names throws, the
+        // previous certificate then stays in use.
         string described = own is null ? "" : $": {Describe(own.TargetCertificate)}";
         bool isFirst = _bytes is null;
         (_bytes, _own, _authorities, _lastError) = (bytes, own, authorities, "");
         if (!isFirst)
         {
-            Notify($"{_options.CertificatePath ?? _options.AuthorityPath} was read anew{described}.");
+            Notify($"Reloaded the certificate {_options.CertificatePath ?? _options.AuthorityPath}{described}.");
         }
     }
 
     // Issuers such as cert-manager leave the subject empty and put the names only in an extension.
     private static string Describe(X509Certificate2 certificate)
     {
-        string whose =
+        string identity =
             certificate.Subject is { Length: > 0 } subject ? subject
             : SocketNetwork.NamesOf(certificate) is { Count: > 0 } names ? string.Join(", ", names)
             : $"serial number {certificate.SerialNumber}";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{whose}, until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}"
+            $"{identity}, valid until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}"
         );
     }
 
@@ -204,14 +208,15 @@ internal sealed class CertificateFiles
 
     private void Notify(string text)
     {
-        var what = new NetworkEvent(NetworkEventKind.Certificate, "", null, text);
+        var networkEvent = new NetworkEvent(NetworkEventKind.Certificate, "", null, text);
         foreach (Action<NetworkEvent> watcher in _happened is null ? _watchers : [.. _watchers, _happened])
         {
             try
             {
-                watcher(what);
+                watcher(networkEvent);
             }
-#pragma warning disable CA1031 // An application's callback must not fail the unrelated handshake that triggered it.
+            // An application's callback must not fail the handshake that happened to trigger the reload.
+#pragma warning disable CA1031
             catch (Exception)
 #pragma warning restore CA1031
             { }

@@ -12,7 +12,7 @@ internal static unsafe partial class Epoll
     internal const uint Failed = 0x008;
     internal const uint HungUp = 0x010;
 
-    // After one event, the socket reports nothing until it is re-armed.
+    // EPOLLONESHOT: after one event, the socket must be re-armed to report another.
     private const uint OneShot = 1u << 30;
 
     private const int CloseOnExec = 0x80000;
@@ -63,15 +63,15 @@ internal static unsafe partial class Epoll
 
     /// <summary>Blocks until at least one socket has an event.</summary>
     /// <param name="poller">The epoll file descriptor.</param>
-    /// <param name="told">Receives as many events and socket ids as fit.</param>
+    /// <param name="ready">Receives as many events and socket ids as fit.</param>
     /// <returns>The number of events, or zero if a signal interrupted the wait.</returns>
-    internal static int Wait(int poller, Span<(uint Events, ulong Id)> told)
+    internal static int Wait(int poller, Span<(uint Events, ulong Id)> ready)
     {
-        byte* each = stackalloc byte[EventBytesMax * told.Length];
-        int count = Math.Max(0, EpollWait(poller, each, told.Length, -1));
+        byte* each = stackalloc byte[EventBytesMax * ready.Length];
+        int count = Math.Max(0, EpollWait(poller, each, ready.Length, -1));
         for (int i = 0; i < count; i++, each += DataOffset + sizeof(ulong))
         {
-            told[i] = (
+            ready[i] = (
                 BinaryPrimitives.ReadUInt32LittleEndian(new ReadOnlySpan<byte>(each, 4)),
                 BinaryPrimitives.ReadUInt64LittleEndian(new ReadOnlySpan<byte>(each + DataOffset, 8))
             );

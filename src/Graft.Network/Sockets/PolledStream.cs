@@ -21,8 +21,8 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
 
     /// <param name="poller">The poller whose threads wait for the socket.</param>
     /// <param name="socket">
-    /// The socket. The stream takes ownership. It must never have been used asynchronously, or .NET's socket threads
-    /// would also be woken.
+    /// The socket, which the stream takes ownership of. The socket must never have been used asynchronously, or .NET's
+    /// socket threads would also be woken.
     /// </param>
     internal PolledStream(SocketPoller poller, Socket socket)
     {
@@ -46,7 +46,7 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     /// </summary>
     internal Func<bool>? IsQuiet { get; init; }
 
-    /// <summary>Whether the poller thread that receives an event also handles it.</summary>
+    /// <summary>Whether events are handled inline, on the poller thread that receives them.</summary>
     internal bool IsServedHere => IsQuiet is null || IsQuiet();
 
     private bool IsAborted => Volatile.Read(ref _isAborted);
@@ -67,10 +67,10 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        // If this thread has deferred work, don't read synchronously: that work runs after we return, and another
-        // thread can continue reading meanwhile.
-        bool mayBeHere = buffer.Length > 0 && !InlineWork.IsWaiting;
-        return mayBeHere && TryReceive(buffer.Span, out int count, out Exception? failure)
+        // If this thread has deferred work (see InlineWork), don't read synchronously: that work runs after we return,
+        // and another thread can continue reading meanwhile.
+        bool mayReadInline = buffer.Length > 0 && !InlineWork.IsWaiting;
+        return mayReadInline && TryReceive(buffer.Span, out int count, out Exception? failure)
             ? EndAsync(count, failure)
             : _read.WaitAsync(buffer, cancellationToken);
     }
@@ -103,8 +103,8 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         {
             _socket.Connect(target);
         }
-        catch (SocketException underWay)
-            when (underWay.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
+        catch (SocketException exception)
+            when (exception.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
         {
             await WaitWritableAsync(cancellation);
             var outcome = (SocketError)_socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
@@ -115,7 +115,7 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         }
     }
 
-    /// <summary>Returns the next byte without consuming it, or null at the end of the stream.</summary>
+    /// <summary>Peeks at the next byte. Returns null at the end of the stream.</summary>
     internal byte? Peek()
     {
         Span<byte> first = stackalloc byte[1];
@@ -192,22 +192,22 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     /// <summary>Handles the socket's events. No further events arrive until the socket is re-armed.</summary>
     internal void OnEvents(uint events)
     {
-        // On an error, resume both directions. Their next operation reports it.
+        // On an error, resume both the reader and the writer. Their next socket operation reports the error.
         bool isFailed = (events & (Epoll.Failed | Epoll.HungUp)) != 0;
-        bool goesOnWriting = (isFailed || (events & Epoll.Writable) != 0) && _write.TryTake();
-        bool goesOnReading = (isFailed || (events & Epoll.Readable) != 0) && _read.TryTake();
+        bool resumesWrite = (isFailed || (events & Epoll.Writable) != 0) && _write.TryTake();
+        bool resumesRead = (isFailed || (events & Epoll.Readable) != 0) && _read.TryTake();
         if (!TryArm())
         {
             _read.EndElsewhere(ToException(SocketError.NoBufferSpaceAvailable));
             _write.EndElsewhere(ToException(SocketError.NoBufferSpaceAvailable));
         }
 
-        if (goesOnWriting)
+        if (resumesWrite)
         {
             _write.EndHere(0, null);
         }
 
-        if (goesOnReading)
+        if (resumesRead)
         {
             ResumeRead();
         }
@@ -238,9 +238,9 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
             First ??= count > 0 ? buffer[0] : null;
             return error != SocketError.WouldBlock;
         }
-        catch (ObjectDisposedException closed)
+        catch (ObjectDisposedException exception)
         {
-            failure = closed;
+            failure = exception;
             return true;
         }
     }
@@ -251,9 +251,9 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         lock (_gate)
         {
             uint events = _read.Wanted | _write.Wanted;
-            bool isAsked = events == 0 || _isAborted || _poller.TryArm(this, events, !_isRegistered);
-            _isRegistered |= isAsked && events != 0;
-            return isAsked;
+            bool isArmed = events == 0 || _isAborted || _poller.TryArm(this, events, !_isRegistered);
+            _isRegistered |= isArmed && events != 0;
+            return isArmed;
         }
     }
 
@@ -304,7 +304,9 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
             return new ValueTask<int>(this, version);
         }
 
-        /// <summary>Claims the pending wait, if any. The caller must then complete it or resume waiting.</summary>
+        /// <summary>
+        /// Claims the pending wait, if any. The caller must then complete the wait or resume waiting.
+        /// </summary>
         internal bool TryTake() => Interlocked.CompareExchange(ref _state, Taken, Waiting) == Waiting;
 
         internal void ResumeWait()
@@ -336,19 +338,19 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         /// <summary>
         /// Fails the pending wait, if any. The continuation runs on another thread, because the caller may hold locks.
         /// </summary>
-        internal void EndElsewhere(Exception why)
+        internal void EndElsewhere(Exception exception)
         {
             if (TryTake())
             {
                 _source.RunContinuationsAsynchronously = true;
-                End(0, why);
+                End(0, exception);
             }
         }
 
-        // An abort or cancellation just before the wait began found nothing to fail, so check for one now.
-        private void EndIfOver(bool isAsked)
+        // An abort or cancellation just before the wait began had no pending wait to fail, so check for both now.
+        private void EndIfOver(bool isArmed)
         {
-            if (!isAsked)
+            if (!isArmed)
             {
                 EndElsewhere(ToException(SocketError.NoBufferSpaceAvailable));
             }

@@ -23,7 +23,7 @@ internal sealed class SocketConnection : IConnection
 
     private readonly PolledStream? _polled;
 
-    // Cached because a closed socket no longer reports it.
+    // Cached because a closed socket no longer reports the remote endpoint.
     private readonly EndPoint? _remote;
     private Stream? _stream;
     private PipeReader? _input;
@@ -34,7 +34,7 @@ internal sealed class SocketConnection : IConnection
     /// <param name="certificates">The certificates; required with <paramref name="tls"/>.</param>
     /// <param name="dialed">The dialed address, or null for an accepted connection.</param>
     /// <param name="polled">
-    /// The socket's stream if <see cref="SocketPoller"/> drives it, or null to use .NET's asynchronous sockets.
+    /// The socket's stream if the socket uses <see cref="SocketPoller"/>, or null to use .NET's asynchronous sockets.
     /// </param>
     internal SocketConnection(
         Socket socket,
@@ -109,7 +109,7 @@ internal sealed class SocketConnection : IConnection
         }
     }
 
-    // Waits for the first byte and returns it without consuming it.
+    // Waits for the first byte and returns it, leaving the byte in the socket's buffer.
     private async Task<int> PeekAsync(CancellationToken cancellation)
     {
         if (_polled is not null)
@@ -122,13 +122,13 @@ internal sealed class SocketConnection : IConnection
         return await _socket.ReceiveAsync(first, SocketFlags.Peek, cancellation) == 0 ? Nothing : first[0];
     }
 
-    // Returns whether a TLS handshake failed because the other side does not speak TLS. Such a node disconnects, and a
-    // web server replies in plaintext.
-    private static async Task<bool> IsPlainAsync(Task<int> heard)
+    // Returns whether a TLS handshake failed because the other side does not use TLS. A Graft node without TLS
+    // disconnects, and a web server replies in plaintext.
+    private static async Task<bool> IsPlainAsync(Task<int> firstByte)
     {
         try
         {
-            return await heard is not (TlsHandshake or TlsAlert);
+            return await firstByte is not (TlsHandshake or TlsAlert);
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
         {
@@ -142,7 +142,7 @@ internal sealed class SocketConnection : IConnection
 
         // Start the peek before TLS reads, which would consume the byte.
         bool mayBePlain = tls.AllowsPlain && _dialed is not null;
-        Task<int>? heard = mayBePlain && _polled is null ? PeekAsync(cancellation) : null;
+        Task<int>? firstByte = mayBePlain && _polled is null ? PeekAsync(cancellation) : null;
         try
         {
             if (_dialed is { } address)
@@ -171,12 +171,12 @@ internal sealed class SocketConnection : IConnection
         catch (Exception exception)
         {
             await secure.DisposeAsync();
-            bool isPlain = heard is not null
-                ? await IsPlainAsync(heard)
+            bool isPlain = firstByte is not null
+                ? await IsPlainAsync(firstByte)
                 : mayBePlain && _polled!.First is not (TlsHandshake or TlsAlert);
             if (isPlain && exception is not OperationCanceledException)
             {
-                throw new NoTlsException($"{RemoteName} speaks no TLS.", exception);
+                throw new NoTlsException($"{RemoteName} does not use TLS.", exception);
             }
 
             if (exception is IOException or OperationCanceledException)
@@ -184,9 +184,9 @@ internal sealed class SocketConnection : IConnection
                 throw;
             }
 
-            // The other side controls its certificate's contents, and the exceptions that these can cause are not
-            // documented.
-            throw new IOException($"No TLS with {RemoteName}: {exception.Message}", exception);
+            // Wrap all other exceptions: the remote side controls the certificate's contents, and the exceptions that a
+            // malformed certificate can cause are not documented.
+            throw new IOException($"The TLS handshake with {RemoteName} failed: {exception.Message}", exception);
         }
     }
 }

@@ -38,11 +38,11 @@ internal sealed class SocketListener : IListener
             catch (SocketException exception)
                 when (exception.SocketErrorCode is SocketError.ConnectionReset or SocketError.ConnectionAborted)
             {
-                // The connection was closed before we accepted it.
+                // The remote side closed the connection before the accept completed.
             }
             catch (SocketException exception)
             {
-                throw new IOException($"{Address} can't be listened on any more: {exception.Message}", exception);
+                throw new IOException($"Failed to accept a connection on {Address}: {exception.Message}", exception);
             }
         }
     }

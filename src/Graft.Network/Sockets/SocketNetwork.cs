@@ -7,8 +7,8 @@ namespace Graft.Network;
 
 /// <summary>The production transport: TCP, optionally with TLS or mutual TLS.</summary>
 /// <remarks>
-/// This is the only place where real threads and clocks enter. Its continuations originate on the thread pool and
-/// resume on the awaiting context.
+/// This class is the only place where real threads and clocks enter the network layer. Continuations originate on the
+/// thread pool and resume on the awaiting context.
 /// </remarks>
 public sealed class SocketNetwork : INetwork
 {
@@ -28,7 +28,8 @@ public sealed class SocketNetwork : INetwork
         if (_options.Tls is { AllowsPlain: true, RequiresClientCertificate: true })
         {
             throw new ArgumentException(
-                "Either AllowsPlain or RequiresClientCertificate was expected: who connects without TLS shows no certificate.",
+                "AllowsPlain and RequiresClientCertificate must not both be set, because a client that connects "
+                    + "without TLS presents no certificate.",
                 nameof(options)
             );
         }
@@ -65,7 +66,7 @@ public sealed class SocketNetwork : INetwork
             }
             else
             {
-                // Connect by name, so that the OS resolves it on every attempt.
+                // Connect by name, so that the OS resolves the name on every attempt.
                 socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
                 await socket.ConnectAsync(address.Host, address.Port, cancellation);
             }
@@ -116,10 +117,10 @@ public sealed class SocketNetwork : INetwork
                 await stream.ConnectAsync(new IPEndPoint(target, address.Port), cancellation);
                 return (socket, stream);
             }
-            catch (SocketException refused)
+            catch (SocketException exception)
             {
                 stream.Abort();
-                failure = refused;
+                failure = exception;
             }
             catch
             {
@@ -156,12 +157,12 @@ public sealed class SocketNetwork : INetwork
     }
 
     /// <summary>
-    /// Takes over a socket accepted by another listener, if its first bytes are those of the Graft protocol.
+    /// Takes over a socket accepted by another listener, if the first bytes received are those of the Graft protocol.
     /// </summary>
-    /// <param name="accepted">A socket without TLS. It must not have been read from or used asynchronously.</param>
+    /// <param name="accepted">A socket without TLS that has not been read from or used asynchronously.</param>
     /// <returns>
-    /// The connection, or null if the socket uses another protocol, has sent nothing yet, or this platform has no
-    /// faster way to read it. If null, the caller keeps ownership.
+    /// The connection, or null if the socket uses another protocol or has received nothing yet, or if this platform
+    /// lacks the faster socket poller. If null, the caller keeps ownership.
     /// </returns>
     public static IConnection? TryTake(Socket accepted)
     {
@@ -188,12 +189,12 @@ public sealed class SocketNetwork : INetwork
     /// Opens a stream over a socket accepted by another listener. The thread that detects incoming data also runs the
     /// resulting work, within <see cref="InlineWork.GatherInEvent"/>.
     /// </summary>
-    /// <param name="accepted">The socket. It must not have been read from or used asynchronously.</param>
+    /// <param name="accepted">A socket that has not been read from or used asynchronously.</param>
     /// <param name="isQuiet">
     /// Returns whether load is low. Under higher load the thread pool handles the data, which wakes fewer threads.
     /// </param>
     /// <returns>
-    /// The stream, or null if this platform does not support it. If null, the caller keeps ownership.
+    /// The stream, or null if this platform lacks the socket poller. If null, the caller keeps ownership.
     /// </returns>
     internal static Stream? TryOpen(Socket accepted, Func<bool> isQuiet)
     {
@@ -242,7 +243,7 @@ public sealed class SocketNetwork : INetwork
     /// <param name="host">An IP address or a host name.</param>
     /// <param name="cancellation">Cancels the lookup.</param>
     /// <exception cref="SocketException">The name is unknown.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public static async ValueTask<IPAddress> ResolveAsync(string host, CancellationToken cancellation)
     {
         if (IPAddress.TryParse(host, out IPAddress? ip))

@@ -8,8 +8,8 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Each handoff between threads waits for the OS to wake the next one, which for a single write takes longer than all
-/// of its processing. .NET's asynchronous sockets always make such a handoff.
+/// Each handoff between threads waits for the OS to wake the next thread, which takes longer than all the processing of
+/// a single write. .NET's asynchronous sockets always make such a handoff.
 /// </para>
 /// <para>
 /// While one thread handles an event, another keeps polling, so slow work never blocks reading. Linux only; elsewhere,
@@ -75,7 +75,7 @@ internal sealed class SocketPoller
 
     internal void Remove(ulong id) => _streams.TryRemove(id, out _);
 
-    /// <summary>Arms a socket for its next event.</summary>
+    /// <summary>Arms a socket for the next event.</summary>
     internal bool TryArm(PolledStream stream, uint events, bool isFirst) =>
         Epoll.TryArm(_epoll, stream.Handle, events, stream.Id, isFirst);
 
@@ -93,9 +93,10 @@ internal sealed class SocketPoller
             new Thread(Run) { IsBackground = true, Name = "graft-net" }.UnsafeStart();
             return true;
         }
-        catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
+        catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
         {
-            // The process cannot create more threads. The thread pool manages with those that it has.
+            // The process cannot create more threads. The thread pool can still handle events on the threads it already
+            // has.
             Interlocked.Decrement(ref _waiting);
             Interlocked.Decrement(ref _threads);
             return false;
@@ -105,21 +106,21 @@ internal sealed class SocketPoller
     private void Run()
     {
         ExecutionContext clean = ExecutionContext.Capture()!;
-        Span<(uint Events, ulong Id)> told = stackalloc (uint, ulong)[_isForClients ? EventBatchSize : 1];
+        Span<(uint Events, ulong Id)> ready = stackalloc (uint, ulong)[_isForClients ? EventBatchSize : 1];
         while (true)
         {
-            int count = Epoll.Wait(_epoll, told);
-            if (count == 1 && _streams.TryGetValue(told[0].Id, out PolledStream? only) && only.IsServedHere)
+            int count = Epoll.Wait(_epoll, ready);
+            if (count == 1 && _streams.TryGetValue(ready[0].Id, out PolledStream? only) && only.IsServedHere)
             {
-                Serve(only, told[0].Events);
+                Serve(only, ready[0].Events);
 
-                // Application code may have left its own context on this thread.
+                // Application code may have left an execution or synchronization context on this thread.
                 ExecutionContext.Restore(clean);
                 SynchronizationContext.SetSynchronizationContext(null);
                 continue;
             }
 
-            foreach ((uint events, ulong id) in told[..count])
+            foreach ((uint events, ulong id) in ready[..count])
             {
                 if (_streams.TryGetValue(id, out PolledStream? stream))
                 {

@@ -22,7 +22,7 @@ public sealed record TlsOptions
     /// </summary>
     public string? KeyPath { get; init; }
 
-    /// <summary>The password of the PFX file, or null if it has none.</summary>
+    /// <summary>The password of the PFX file, or null for a file without a password.</summary>
     public string? Password { get; init; }
 
     /// <summary>
@@ -33,7 +33,7 @@ public sealed record TlsOptions
 
     /// <summary>
     /// Whether to use mutual TLS. Clients must then present a certificate from a trusted authority, and
-    /// <see cref="IConnection.PeerNames"/> contains its names.
+    /// <see cref="IConnection.PeerNames"/> contains the names in that certificate.
     /// </summary>
     public bool RequiresClientCertificate { get; init; }
 

@@ -7,8 +7,8 @@ namespace Graft.Network;
 /// that reads such files.
 /// </summary>
 /// <remarks>
-/// The framework's readers replace invalid bytes with U+FFFD, which would make passwords equal that differ only in such
-/// bytes.
+/// The framework's readers replace invalid bytes with U+FFFD, so two passwords that differ only in invalid bytes would
+/// compare as equal.
 /// </remarks>
 internal static class SecretBytes
 {
@@ -18,7 +18,7 @@ internal static class SecretBytes
     /// </exception>
     internal static string Read(ReadOnlySpan<byte> bytes)
     {
-        (string name, int mark) = bytes switch
+        (string name, int bomLength) = bytes switch
         {
             [0xEF, 0xBB, 0xBF, ..] => ("UTF-8", 3),
             [0xFF, 0xFE, 0, 0, ..] => ("UTF-32", 4),
@@ -31,11 +31,11 @@ internal static class SecretBytes
         {
             return Encoding
                 .GetEncoding(name, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback)
-                .GetString(bytes[mark..]);
+                .GetString(bytes[bomLength..]);
         }
-        catch (DecoderFallbackException unread)
+        catch (DecoderFallbackException exception)
         {
-            throw new FormatException($"It has bytes that aren't {name}. Save the file as UTF-8.", unread);
+            throw new FormatException($"The file is not valid {name}. Save it as UTF-8.", exception);
         }
     }
 }

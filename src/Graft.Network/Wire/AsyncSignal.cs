@@ -8,8 +8,8 @@ namespace Graft.Network;
 /// into one.
 /// </summary>
 /// <remarks>
-/// May be set from any thread. The loop resumes according to its context, never on the setter's stack. Unlike a
-/// semaphore, it does not allocate.
+/// May be set from any thread. The loop resumes on its own scheduling context, never on the stack of the thread that
+/// sets the signal. Unlike a semaphore, this class does not allocate.
 /// </remarks>
 public sealed class AsyncSignal : IValueTaskSource, ILongWork
 {
@@ -18,7 +18,7 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     private bool _isSet;
     private bool _isAwaited;
 
-    // Whether resuming the loop has been deferred to a thread that has not started it yet.
+    // Whether resuming the loop has been deferred to a thread (see InlineWork) that has not run the loop yet.
     private bool _isDeferred;
 
     // Whether the loop may resume on any thread.
@@ -35,10 +35,10 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     /// <summary>Whether the loop is running inline on a borrowed thread that has other work to do.</summary>
     internal bool IsInline { get; private set; }
 
-    /// <summary>Wakes the loop, or makes its next wait complete immediately. Thread-safe.</summary>
+    /// <summary>Wakes the loop, or makes the next wait complete immediately. Thread-safe.</summary>
     public void Set()
     {
-        bool isLeft;
+        bool wasDeferred;
         bool isShort;
         lock (_gate)
         {
@@ -50,12 +50,12 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
 
             // If the loop was deferred to another thread, that thread is still busy, perhaps with disk I/O, so schedule
             // the loop again.
-            isLeft = _isAwaited && TryDefer();
-            (_isAwaited, _isDeferred) = (false, isLeft && Work == LoopWork.Long);
+            wasDeferred = _isAwaited && TryDefer();
+            (_isAwaited, _isDeferred) = (false, wasDeferred && Work == LoopWork.Long);
             isShort = Work == LoopWork.Short && _isFree;
         }
 
-        if (isLeft)
+        if (wasDeferred)
         {
             return;
         }
@@ -121,7 +121,7 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
         }
     }
 
-    // Never defer under an application's synchronization context, which does its own scheduling.
+    // Never defer under an application's synchronization context, because that context controls scheduling.
     private bool TryDefer() =>
         SynchronizationContext.Current == _simulated
         && Work switch
@@ -135,9 +135,9 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     {
         lock (_gate)
         {
-            bool isLeft = _isDeferred;
+            bool wasDeferred = _isDeferred;
             _isDeferred = false;
-            return isLeft;
+            return wasDeferred;
         }
     }
 
@@ -178,8 +178,7 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
         ValueTaskSourceOnCompletedFlags flags
     )
     {
-        // In a simulation this class chooses the thread itself, as it does in production, so ignore the scheduling
-        // context.
+        // In a simulation, as in production, this class chooses the thread, so ignore the scheduling context.
         _core.OnCompleted(
             continuation,
             state,
@@ -189,7 +188,7 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
         _registration.Make();
     }
 
-    /// <summary>A work item that resumes the loop on the thread that executes it.</summary>
+    /// <summary>A work item that resumes the loop on the executing thread.</summary>
     private sealed class Resumption(AsyncSignal signal) : IThreadPoolWorkItem
     {
         public void Execute() => signal.ResumeHere();

@@ -4,8 +4,8 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// A reference-counted buffer for the body of a received frame. Its messages share it, and the last release returns it
-/// to the pool.
+/// A reference-counted buffer for the body of a received frame. The frame's messages share the buffer, and the last
+/// release returns it to the pool.
 /// </summary>
 internal sealed class Block
 {
@@ -29,7 +29,7 @@ internal sealed class Block
 
     internal void Hold() => Interlocked.Increment(ref _holders);
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>Releases one reference. Thread-safe.</summary>
     internal void Release()
     {
         int left = Interlocked.Decrement(ref _holders);

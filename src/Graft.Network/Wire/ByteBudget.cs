@@ -13,7 +13,7 @@ internal sealed class ByteBudget(int countMax, long bytesMax)
     {
         lock (_gate)
         {
-            // Always admit a single item, however large. Otherwise it could never be served.
+            // When the budget is empty, admit an item of any size. Otherwise an oversized item could never be served.
             if (_count >= countMax || (_count > 0 && _bytes + bytes > bytesMax))
             {
                 return false;

@@ -9,10 +9,10 @@ namespace Graft.Network;
 /// </summary>
 internal static class CallCodec
 {
-    /// <summary>Method (2), group (8), hops (1), zero (1), milliseconds left (4).</summary>
+    /// <summary>Method (2), group (8), hops (1), zero (1), remaining timeout in milliseconds (4).</summary>
     internal const int RequestHeadBytes = 16;
 
-    /// <summary>Status (2), zero (2), retry after, milliseconds (4).</summary>
+    /// <summary>Status (2), zero (2), retry delay in milliseconds (4).</summary>
     internal const int ResponseHeadBytes = 8;
 
     internal static void WriteRequest(

@@ -8,7 +8,7 @@ internal static class ConnectionFaults
 {
     /// <summary>
     /// Returns whether an exception indicates a lost connection. A pipe that is completed or aborted during a read
-    /// throws <see cref="InvalidOperationException"/> or <see cref="ObjectDisposedException"/>, and a cancelled one
+    /// throws <see cref="InvalidOperationException"/> or <see cref="ObjectDisposedException"/>, and a canceled one
     /// throws <see cref="OperationCanceledException"/>.
     /// </summary>
     internal static bool Is(Exception exception) =>
@@ -20,15 +20,15 @@ internal static class ConnectionFaults
                 or InvalidOperationException;
 
     /// <summary>
-    /// Wraps any exception from opening a connection. Opening runs third-party code on untrusted input, such as a
-    /// certificate, so any exception affects only that connection.
+    /// Wraps any exception from opening a connection in an <see cref="IOException"/>. Opening runs third-party code on
+    /// untrusted input, such as a certificate, so an exception must fail only that connection.
     /// </summary>
     internal static IOException NotOpened(Exception exception) =>
         new($"{exception.GetType().Name}: {exception.Message}", exception);
 
     /// <summary>Calls <see cref="IConnection.OpenAsync"/> and wraps unexpected exceptions.</summary>
     /// <exception cref="IOException">The connection could not be established.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     internal static async ValueTask OpenAsync(IConnection connection, CancellationToken cancellation)
     {
         try

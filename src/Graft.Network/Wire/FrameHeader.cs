@@ -15,8 +15,9 @@ namespace Graft.Network;
 ///     12     8  id
 ///     20     4  CRC-32C of the body
 /// </code>
-/// The header has its own checksum so that the length is verified before use. Otherwise a flipped bit could make the
-/// reader wait for bytes that never arrive. It also covers the body's checksum, which binds the body to its header.
+/// The header has a separate checksum so that the length is verified before use. Otherwise a flipped bit could make the
+/// reader wait for bytes that never arrive. The header's checksum also covers the body's checksum, which binds the body
+/// to the header.
 /// </remarks>
 internal readonly record struct FrameHeader(FrameType Type, int Length, ulong Id, uint BodyChecksum)
 {
@@ -64,7 +65,7 @@ internal readonly record struct FrameHeader(FrameType Type, int Length, ulong Id
         uint checksum = BinaryPrimitives.ReadUInt32LittleEndian(source);
         if (checksum != Crc32C.Of(source[4..Size]))
         {
-            error = "The header of a frame doesn't have its checksum.";
+            error = "A frame header is corrupt: checksum mismatch.";
             return false;
         }
 
@@ -73,11 +74,13 @@ internal readonly record struct FrameHeader(FrameType Type, int Length, ulong Id
         int limit = WireLimits.BodyBytesMax(type);
         if (limit < 0 || source[9] != 0 || source[10] != 0 || source[11] != 0)
         {
-            error = $"A frame has the unknown type {source[8]}, or flags that this version doesn't have.";
+            error = $"A frame of type {source[8]} has a type or flags that this version does not support.";
         }
         else if (length > limit)
         {
-            error = $"A frame of type {type} claims {length} bytes; at most {limit} are allowed.";
+            error =
+                $"A frame of type {type} declares a length of {length} bytes, which exceeds the limit of "
+                + $"{limit} bytes.";
         }
         else
         {

@@ -8,21 +8,21 @@ namespace Graft.Network;
 
 /// <summary>Splits a connection's bytes into verified frames.</summary>
 /// <remarks>
-/// A frame is valid if both checksums match, its type is known, and its length is within the limit for that type. An
+/// A frame is valid if both checksums match, the type is known, and the length is within the limit for that type. An
 /// invalid frame closes the connection. Nothing is allocated based on a header: the bytes stay in the pipe until the
 /// frame is complete.
 /// <para>
-/// The sender controls how long that takes, so a frame larger than <see cref="FreeBytes"/> reserves its full length
-/// from a budget when its header arrives. If the budget is exhausted, the frame is discarded as it arrives and reported
-/// without a body. For such frames, only every <see cref="ProgressBytes"/> count as activity. Otherwise a trickle of bytes
-/// could hold the reservation for days.
+/// The sender controls how long a frame stays incomplete, so a frame larger than <see cref="FreeBytes"/> reserves its
+/// full length from a budget when the header arrives. If the budget is exhausted, the frame's bytes are discarded on
+/// arrival and the frame is reported without a body. While a large frame is arriving, activity is reported only once
+/// per <see cref="ProgressBytes"/> bytes. Otherwise a trickle of bytes could hold the reservation for days.
 /// </para>
 /// </remarks>
 internal sealed class FrameReader
 {
     /// <summary>
-    /// Frames up to this length need no reservation, because each connection has at most one and connections are
-    /// limited.
+    /// Frames up to this length need no reservation, because each connection buffers at most one incomplete frame and
+    /// the number of connections is limited.
     /// </summary>
     internal const int FreeBytes = 64 << 10;
 
@@ -36,12 +36,12 @@ internal sealed class FrameReader
     private int _lengthMax;
     private ByteBudget? _budget;
     private int _reserved;
-    private FrameHeader _passed;
-    private long _passing;
+    private FrameHeader _discardedHeader;
+    private long _bytesToDiscard;
     private long _unreported;
 
     /// <param name="input">The connection's input.</param>
-    /// <param name="lengthMax">The maximum body length until <see cref="SetLimits"/> changes it.</param>
+    /// <param name="lengthMax">The initial maximum body length; see <see cref="SetLimits"/>.</param>
     internal FrameReader(PipeReader input, int lengthMax = int.MaxValue) => (_input, _lengthMax) = (input, lengthMax);
 
     /// <summary>The header of the frame that <see cref="MoveNextAsync"/> last returned.</summary>
@@ -57,11 +57,13 @@ internal sealed class FrameReader
     internal bool IsDiscarded { get; private set; }
 
     /// <summary>
-    /// Called when bytes arrive, so that a large frame on a slow link counts as progress before it is complete.
+    /// Called when bytes arrive, so that a partially received large frame on a slow link counts as progress.
     /// </summary>
     internal Action? OnBytes { get; set; }
 
-    /// <summary>The reason that there is no next frame, or null if the other side closed between frames.</summary>
+    /// <summary>
+    /// The error that stopped reading, or null if the other side closed the connection between frames.
+    /// </summary>
     internal string? Error { get; private set; }
 
     /// <summary>Whether the connection was lost without any invalid data having been read.</summary>
@@ -88,9 +90,9 @@ internal sealed class FrameReader
             }
         }
 
-        if (Error is null && (!_rest.IsEmpty || _passing > 0))
+        if (Error is null && (!_rest.IsEmpty || _bytesToDiscard > 0))
         {
-            Error = "The connection ended in the middle of a frame.";
+            Error = "The connection was closed in the middle of a frame.";
         }
 
         return false;
@@ -137,7 +139,7 @@ internal sealed class FrameReader
 
     private bool TryTake()
     {
-        if (_passing > 0)
+        if (_bytesToDiscard > 0)
         {
             return TryDiscard();
         }
@@ -156,7 +158,8 @@ internal sealed class FrameReader
         if (header.Length > _lengthMax)
         {
             Error =
-                $"A frame of type {header.Type} claims {header.Length} bytes where at most {_lengthMax} are allowed.";
+                $"A frame of type {header.Type} declares a length of {header.Length} bytes, which exceeds the "
+                + $"current limit of {_lengthMax} bytes.";
             return false;
         }
 
@@ -169,7 +172,7 @@ internal sealed class FrameReader
         ReadOnlySequence<byte> body = _rest.Slice(FrameHeader.Size, header.Length);
         if (ChecksumOf(body) != header.BodyChecksum)
         {
-            Error = $"The body of a frame of type {header.Type} doesn't have its checksum.";
+            Error = $"The body of a frame of type {header.Type} is corrupt: checksum mismatch.";
             return false;
         }
 
@@ -192,28 +195,28 @@ internal sealed class FrameReader
 
     private bool TryDiscard(in FrameHeader header)
     {
-        (_passed, _passing) = (header, FrameHeader.Size + (long)header.Length);
+        (_discardedHeader, _bytesToDiscard) = (header, FrameHeader.Size + (long)header.Length);
         return TryDiscard();
     }
 
     private bool TryDiscard()
     {
-        long part = Math.Min(_rest.Length, _passing);
+        long part = Math.Min(_rest.Length, _bytesToDiscard);
         _rest = _rest.Slice(part);
-        _passing -= part;
-        if (_passing > 0)
+        _bytesToDiscard -= part;
+        if (_bytesToDiscard > 0)
         {
             return false;
         }
 
-        (Header, Body, IsDiscarded) = (_passed, default, true);
+        (Header, Body, IsDiscarded) = (_discardedHeader, default, true);
         return true;
     }
 
     private void RecordProgress(long count)
     {
         _unreported += count;
-        if ((_reserved == 0 && _passing == 0) || _unreported >= ProgressBytes)
+        if ((_reserved == 0 && _bytesToDiscard == 0) || _unreported >= ProgressBytes)
         {
             _unreported = 0;
             OnBytes?.Invoke();

@@ -3,7 +3,7 @@ namespace Graft.Network;
 /// <summary>The deferred work of one thread; see <see cref="InlineWork"/>.</summary>
 internal sealed class GatheredWork
 {
-    // Further items go to other threads, which may have idle cores.
+    // The maximum number of short items to run inline. Further items go to other threads, which can use idle cores.
     private const int DoneHereMax = 64;
 
     private int _done;
@@ -82,8 +82,8 @@ internal sealed class GatheredWork
         }
     }
 
-    // Runs an urgent item, which other nodes are waiting for, first and one more item after it. The rest goes to other
-    // threads.
+    // Runs one long item inline. An urgent item, which other nodes are waiting for, goes first and is followed by one
+    // more item. The remaining items go to other threads.
     private void DoLong()
     {
         int urgent = Long.FindIndex(static work => work.IsUrgent);
@@ -105,8 +105,9 @@ internal sealed class GatheredWork
         return work;
     }
 
-    // Non-urgent work may run application code, so suspend gathering; it can open its own scope. Urgent work is our own
-    // log, and the work that its completions trigger also runs here.
+    // Non-urgent work may run application code, so suspend gathering meanwhile; such work can open a new gathering
+    // scope. Urgent work writes our own Raft log, so gathering continues and the work that a completed write triggers
+    // also runs on this thread.
     private void Do(ILongWork work)
     {
         if (work.IsUrgent)

@@ -57,7 +57,7 @@ internal static class HelloCodec
         return writer.Position;
     }
 
-    /// <summary>Never throws. Returns null for malformed input.</summary>
+    /// <summary>Parses the body of a Hello frame. Returns null for malformed input, and never throws.</summary>
     internal static Hello? TryReadHello(ConnectionKind kind, ReadOnlySpan<byte> source)
     {
         var reader = new WireReader(source);
@@ -82,14 +82,14 @@ internal static class HelloCodec
 
         // Only call connections may omit the node id, and a running node always has an incarnation.
         bool isNode = (flags & HasNode) != 0;
-        bool isSound =
+        bool isValid =
             !reader.HasFailed
             && versions.Min <= versions.Max
             && (flags & ~(HasNode | HasExpected)) == 0
             && (isNode || (kind == ConnectionKind.Call && node == 0 && incarnation == 0))
             && (!isNode || incarnation != 0)
             && ((flags & HasExpected) != 0 || expected == 0);
-        return isSound
+        return isValid
             ? new Hello
             {
                 Kind = kind,
@@ -123,7 +123,7 @@ internal static class HelloCodec
         return writer.Position;
     }
 
-    /// <summary>Never throws. Returns null for malformed input.</summary>
+    /// <summary>Parses the body of a Welcome frame. Returns null for malformed input, and never throws.</summary>
     internal static Welcome? TryReadWelcome(ReadOnlySpan<byte> source)
     {
         var reader = new WireReader(source);
@@ -154,15 +154,17 @@ internal static class HelloCodec
         return writer.Position;
     }
 
-    /// <summary>Never throws. Returns null for malformed input. An unknown refusal code is preserved.</summary>
+    /// <summary>
+    /// Parses a refusal, preserving an unknown refusal code. Returns null for malformed input, and never throws.
+    /// </summary>
     internal static HelloRefusal? TryReadRefusal(ReadOnlySpan<byte> source)
     {
         var reader = new WireReader(source);
         var code = (RefusalCode)reader.ReadUInt16();
-        ulong said = reader.ReadUInt64();
-        ulong held = reader.ReadUInt64();
+        ulong senderValue = reader.ReadUInt64();
+        ulong acceptorValue = reader.ReadUInt64();
         string text = ReadText(ref reader);
-        return reader.HasFailed ? null : new HelloRefusal(code, said, held, text);
+        return reader.HasFailed ? null : new HelloRefusal(code, senderValue, acceptorValue, text);
     }
 
     /// <summary>Writes a message as length (2) and UTF-8, truncated to 512 bytes at a character boundary.</summary>
@@ -195,8 +197,8 @@ internal static class HelloCodec
         writer.Write((ulong)(nonce & ulong.MaxValue));
     }
 
-    // A sender without a login writes nothing or a zero. A malformed login is treated as absent, so it grants no
-    // access.
+    // A sender without a login writes nothing or a zero. A malformed login is treated as absent, and therefore grants
+    // no access.
     private static Login? ReadLogin(ref WireReader reader)
     {
         if (reader.HasFailed || reader.Remaining == 0 || reader.ReadByte() is not (> 0 and var kind))

@@ -3,7 +3,7 @@ namespace Graft.Network;
 /// <summary>A work item that may take a long time, such as disk I/O or a state machine call.</summary>
 public interface ILongWork : IThreadPoolWorkItem
 {
-    /// <summary>Whether other nodes are waiting for this work, in which case it runs before non-urgent work.</summary>
+    /// <summary>Whether other nodes are waiting for this work. Urgent work runs before non-urgent work.</summary>
     bool IsUrgent { get; }
 
     /// <summary>Schedules the work on another thread.</summary>

@@ -1,17 +1,18 @@
 namespace Graft.Network;
 
 /// <summary>
-/// Lets a thread defer the work that it triggers and run it itself afterwards, instead of waking other threads.
+/// Lets a thread defer the work that it triggers and run that work afterward, instead of waking other threads.
+/// Collecting such work is called gathering.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Waking a thread takes longer than most of this work, and a single write would wake a dozen. A thread with nothing
-/// else to do therefore gathers the work that it triggers and runs it later, outside all locks. On threads that are not
-/// gathering, work goes to the thread pool.
+/// Waking a thread takes longer than most of this work, and a single write would wake a dozen threads. A thread with
+/// nothing else to do therefore gathers the triggered work and runs it later, outside all locks. On threads that are
+/// not gathering, work goes to the thread pool.
 /// </para>
 /// <para>
-/// Application code never runs while its thread is gathering, because it might block on work that is deferred to that
-/// same thread.
+/// Application code never runs on a thread that is gathering, because the code might block on work that is deferred to
+/// that same thread.
 /// </para>
 /// </remarks>
 public static class InlineWork
@@ -23,8 +24,8 @@ public static class InlineWork
     public static bool IsGathering => _gathered is { IsOpen: true };
 
     /// <summary>
-    /// Whether the current thread is handling a connection event. No caller is waiting for such a thread, so it also
-    /// runs long work.
+    /// Whether the current thread is handling a connection event. Such a thread also runs long work, because no caller
+    /// is waiting for it.
     /// </summary>
     internal static bool IsServing => _gathered is { IsEvent: true };
 
@@ -37,8 +38,8 @@ public static class InlineWork
     /// </summary>
     public static Gathering Gather()
     {
-        // The caller may be application code that an event resumed on this thread, and it may wait for the work. So
-        // don't defer the work to the end of the event.
+        // The caller may be application code that an event resumed on this thread, and that code may wait for the work.
+        // So don't defer the work to the end of the event.
         GatheredWork gathered = _gathered ??= new GatheredWork();
         gathered.IsEvent &= gathered.IsOpen;
         return GatherInEvent();
@@ -49,7 +50,8 @@ public static class InlineWork
     /// </summary>
     internal static Gathering GatherInEvent()
     {
-        // Don't gather under an application's synchronization context or task scheduler, which does its own scheduling.
+        // Don't gather under an application's synchronization context or task scheduler, because those control
+        // scheduling.
         GatheredWork gathered = _gathered ??= new GatheredWork();
         if (
             gathered.IsOpen
@@ -72,8 +74,8 @@ public static class InlineWork
     internal static Gathering GatherIfServing() => IsServing ? GatherInEvent() : default;
 
     /// <summary>
-    /// Starts the scope of an event. The first <see cref="GatherInEvent"/> within it gathers until the scope ends. No
-    /// caller is waiting for this thread, so it also runs <see cref="ILongWork"/>.
+    /// Starts the scope of a connection event. The first <see cref="GatherInEvent"/> call in the scope gathers until
+    /// the scope ends. The thread also runs <see cref="ILongWork"/>, because no caller is waiting for this thread.
     /// </summary>
     internal static Gathering ServeEvent()
     {
@@ -88,7 +90,7 @@ public static class InlineWork
     /// <summary>Stops gathering until the next event, because application code may run next.</summary>
     internal static void End() => _gathered?.End();
 
-    /// <summary>Defers short work to the current thread, if it is gathering.</summary>
+    /// <summary>Defers short work to the current thread, if the thread is gathering.</summary>
     /// <returns>False if the thread is not gathering, in which case the caller must schedule the work.</returns>
     public static bool TryAdd(IThreadPoolWorkItem work)
     {
@@ -101,7 +103,7 @@ public static class InlineWork
         return isGathering;
     }
 
-    /// <summary>Defers long work to the current thread, if it is gathering.</summary>
+    /// <summary>Defers long work to the current thread, if the thread is gathering.</summary>
     /// <returns>False if the thread is not gathering, in which case the caller must schedule the work.</returns>
     public static bool TryAdd(ILongWork work)
     {

@@ -1,8 +1,8 @@
 namespace Graft.Network;
 
 /// <summary>
-/// The kind of work that a loop does between waits on its <see cref="AsyncSignal"/>, which determines where the loop
-/// may run.
+/// The kind of work that a loop does between waits on an <see cref="AsyncSignal"/>, which determines where the loop may
+/// run.
 /// </summary>
 public enum LoopWork
 {
@@ -10,7 +10,7 @@ public enum LoopWork
     Any,
 
     /// <summary>
-    /// Short work that never blocks. A gathering thread may run it inline (see <see cref="InlineWork"/>).
+    /// Short work that never blocks, and that a gathering thread may run inline (see <see cref="InlineWork"/>).
     /// </summary>
     Short,
 

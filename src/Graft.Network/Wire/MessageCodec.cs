@@ -9,7 +9,8 @@ namespace Graft.Network;
 /// </remarks>
 internal static class MessageCodec
 {
-    // Kind, fields, group, cluster and twelve numbers at most; a snapshot adds four more and its membership.
+    // An upper bound for the kind, the field mask, the group, the cluster and the numeric fields. GetSizeMax adds a
+    // snapshot's four numbers and membership.
     private const int HeadBytesMax = 1 + 2 + WireWriter.VarintBytesMax + 8 + (14 * WireWriter.VarintBytesMax) + 2;
     private const int EntryHeadBytesMin = 1 + 1 + 4 + 1;
     private const int EntryHeadBytesMax = 1 + 1 + 4 + 5;

@@ -20,9 +20,9 @@ internal enum MessageFields : ushort
     Snapshot = 1 << 10,
     ToIncarnation = 1 << 11,
 
-    /// <summary>The sender's incarnation, if it differs from that in the handshake.</summary>
+    /// <summary>The sender's incarnation, if different from the one in the handshake.</summary>
     FromIncarnation = 1 << 12,
 
-    /// <summary>The cluster, if it differs from that in the handshake.</summary>
+    /// <summary>The cluster, if different from the one in the handshake.</summary>
     Cluster = 1 << 13,
 }

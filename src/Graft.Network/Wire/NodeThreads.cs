@@ -1,10 +1,12 @@
 #pragma warning disable RS0030 // Simulated code never runs on these threads.
 namespace Graft.Network;
 
-/// <summary>Dedicated threads for the short work of nodes: group turns, sending frames, and deadlines.</summary>
+/// <summary>
+/// Dedicated threads for a node's short work: running Raft groups, sending frames, and handling deadlines.
+/// </summary>
 /// <remarks>
-/// An application may starve the thread pool. Heartbeats that depended on it would stall, and healthy nodes would hold
-/// one election after another. Blocking work and application code must not run here.
+/// An application may starve the thread pool. Heartbeats that depended on the pool would stall, and healthy nodes would
+/// hold one election after another. Blocking work and application code must not run here.
 /// </remarks>
 internal static class NodeThreads
 {
@@ -59,9 +61,10 @@ internal static class NodeThreads
         {
             new Thread(Run) { IsBackground = true, Name = "graft-node" }.UnsafeStart();
         }
-        catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
+        catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
         {
-            // The process cannot create more threads. Fall back to the thread pool, in case we have none at all.
+            // The process cannot create more threads. Fall back to the thread pool, because there may be no node thread
+            // at all.
             lock (Gate)
             {
                 _threads--;

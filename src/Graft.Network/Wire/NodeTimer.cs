@@ -29,8 +29,8 @@ internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
     /// <param name="callback">The callback, which must not block.</param>
     /// <param name="state">The argument for the callback.</param>
     /// <param name="isBrief">
-    /// Whether the callback is short enough to run on the timer thread, where it delays all other timers. Otherwise it
-    /// runs on <see cref="NodeThreads"/>.
+    /// Whether the callback is short enough to run on the timer thread, which delays all other timers. Other callbacks
+    /// run on <see cref="NodeThreads"/>.
     /// </param>
     internal static ITimer Create(TimeProvider time, TimerCallback callback, object state, bool isBrief = false)
     {

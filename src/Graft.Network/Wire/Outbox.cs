@@ -9,8 +9,8 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Producers encode immediately under the lock and never wait. The loop takes everything queued and writes it together,
-/// so a single frame leaves without delay and many frames are batched. The queue is double-buffered.
+/// Producers encode immediately under the lock and never wait. The loop writes all queued frames together, so a single
+/// frame leaves without delay and many frames are batched. The queue is double-buffered.
 /// </para>
 /// <para>The loop computes checksums outside the lock.</para>
 /// </remarks>
@@ -49,9 +49,9 @@ internal sealed class Outbox
     internal Action? OnSpaceFreed { get; set; }
 
     /// <summary>
-    /// Returns the last durable batch of this node's log. Read for every write: if it has changed, a frame that reports
-    /// it ends the write. The peer thus learns the log extent on which our promises rest. Null if the peer does not
-    /// support that frame.
+    /// Returns the last durable batch of this node's log. Read for every write: if the value has changed, the write
+    /// ends with a frame that reports the new value. The peer thus learns how much of the log our votes and
+    /// acknowledgments depend on. Null if the peer does not support that frame.
     /// </summary>
     internal Func<ulong>? Durable { get; set; }
 
@@ -68,7 +68,7 @@ internal sealed class Outbox
     }
 
     /// <summary>
-    /// The stream position after the last frame handed to the connection. Frames past it were never sent.
+    /// The stream position after the last frame handed to the connection. Frames past this position were never sent.
     /// </summary>
     internal ulong TakenPosition
     {
@@ -84,18 +84,18 @@ internal sealed class Outbox
     /// <summary>
     /// Returns whether a write has stalled for the given time, which means that the other side is not reading.
     /// </summary>
-    internal bool IsStuck(TimeSpan patience)
+    internal bool IsStuck(TimeSpan timeout)
     {
         lock (_gate)
         {
-            return _beingWritten > 0 && _time.GetElapsedTime(_progressed) > patience;
+            return _beingWritten > 0 && _time.GetElapsedTime(_progressed) > timeout;
         }
     }
 
     /// <summary>Returns whether a write of more than one slice made progress within the given time.</summary>
     /// <remarks>
-    /// A ping is queued after such a write, so a missing pong does not indicate a dead peer. Short writes do not count,
-    /// because the OS buffers them even if the peer is gone.
+    /// A ping has to wait for such a write to finish, so a missing pong does not indicate a dead peer. Short writes do
+    /// not count, because the OS buffers them even if the peer is dead.
     /// </remarks>
     internal bool IsWritingLong(TimeSpan within)
     {
@@ -125,10 +125,10 @@ internal sealed class Outbox
             }
 
             CloseBatch_NeedsLock();
-            Span<byte> room = _filling.AsSpan(_filled);
-            FrameHeader.Write(room, type, length, id);
-            head.CopyTo(room[FrameHeader.Size..]);
-            body.CopyTo(room[(FrameHeader.Size + head.Length)..]);
+            Span<byte> destination = _filling.AsSpan(_filled);
+            FrameHeader.Write(destination, type, length, id);
+            head.CopyTo(destination[FrameHeader.Size..]);
+            body.CopyTo(destination[(FrameHeader.Size + head.Length)..]);
             Advance_NeedsLock(FrameHeader.Size + length);
             position = _position;
             wakes = TakeWaiter_NeedsLock();
@@ -210,7 +210,7 @@ internal sealed class Outbox
                         FlushResult result = await output.WriteAsync(slice);
                         if (result.IsCompleted || result.IsCanceled)
                         {
-                            return "The other side has closed the connection.";
+                            return "The remote side closed the connection.";
                         }
 
                         RecordProgress();
@@ -331,8 +331,8 @@ internal sealed class Outbox
             ReturnIfRented(ref _filling);
             _filled = 0;
 
-            // A pipe that failed mid-write may still read from the buffer, so in that case leave it to the garbage
-            // collector.
+            // A pipe that failed mid-write may still read from the buffer, so in that case leave the buffer to the
+            // garbage collector.
             if (_beingWritten == 0)
             {
                 ReturnIfRented(ref _writing);

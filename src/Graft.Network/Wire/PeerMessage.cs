@@ -4,11 +4,11 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// A Raft message received from a peer, with its entries. Instances are pooled, and the owner must release each exactly
-/// once.
+/// A Raft message received from a peer, with any log entries. Instances are pooled, and the owner must release each
+/// instance exactly once.
 /// </summary>
 /// <remarks>
-/// Has one owner at a time, on any thread. Neither the message nor its payloads may be used after
+/// A message has one owner at a time, on any thread. Neither the message nor the payloads may be used after
 /// <see cref="Release"/>.
 /// </remarks>
 public sealed class PeerMessage
@@ -38,7 +38,7 @@ public sealed class PeerMessage
     /// <summary>Gets the <see cref="Message.EntryCount"/> entries of an append. Empty for other messages.</summary>
     public ReadOnlySpan<WireEntry> Entries => _entries.AsSpan(0, _count);
 
-    /// <summary>Returns the message and its payload memory to the pool.</summary>
+    /// <summary>Returns the message and the payload memory to the pool.</summary>
     /// <exception cref="InvariantViolationException">The message was already released.</exception>
     public void Release()
     {
@@ -80,7 +80,7 @@ public sealed class PeerMessage
 
     internal void Add(in WireEntry entry) => _entries[_count++] = entry;
 
-    /// <summary>Completes decoding. A message without entries releases its block immediately.</summary>
+    /// <summary>Completes decoding. If the message has no entries, the block is released immediately.</summary>
     internal void Take(in Message message)
     {
         _message = message;

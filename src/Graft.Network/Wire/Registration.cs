@@ -2,9 +2,9 @@ namespace Graft.Network;
 
 /// <summary>Tracks whether an awaiter has registered its continuation.</summary>
 /// <remarks>
-/// If an operation completes before then, .NET queues the continuation to the thread pool, which the application may
-/// have starved. The window is only a few instructions, so the completer spins. The spin is bounded, because the
-/// operation may never be awaited.
+/// If an operation completes before the continuation is registered, .NET queues the continuation to the thread pool,
+/// which the application may have starved. The window is only a few instructions, so the completing thread spins. The
+/// spin is bounded, because the operation may never be awaited.
 /// </remarks>
 internal struct Registration
 {

@@ -3,8 +3,8 @@ namespace Graft.Network;
 /// <summary>Represents all threads of a process in a simulation.</summary>
 /// <remarks>
 /// Production code runs on node threads, the log's threads, the thread pool, and any thread that gathers work (see
-/// <see cref="InlineWork"/>). In this context it makes the same scheduling choices, and the simulator decides the order
-/// of execution.
+/// <see cref="InlineWork"/>). Under this synchronization context the code makes the same scheduling choices, and the
+/// simulator decides the order of execution.
 /// </remarks>
 internal abstract class SimulatedThreads : SynchronizationContext
 {
@@ -25,6 +25,6 @@ internal abstract class SimulatedThreads : SynchronizationContext
     /// <summary>Creates a timer whose callback runs on a simulated node thread.</summary>
     internal abstract ITimer CreateOwnTimer(TimerCallback callback, object state);
 
-    /// <summary>The current synchronization context, or null if it is not simulated.</summary>
+    /// <summary>The current synchronization context, or null outside a simulation.</summary>
     internal static new SimulatedThreads? Current => SynchronizationContext.Current as SimulatedThreads;
 }

@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 namespace Graft.Network;
 
 /// <summary>
-/// Reads consecutive fields from a span. Reading past the end or an invalid varint puts it into a permanent failed
-/// state.
+/// Reads consecutive fields from a span. An invalid varint or a read past the end puts the reader into a permanent
+/// failed state.
 /// </summary>
 /// <remarks>
-/// A failed reader returns zeros, so a parser can read all fields and check once at the end. It never throws.
+/// A failed reader returns zeros and never throws, so a parser can read all fields and check once at the end.
 /// </remarks>
 internal ref struct WireReader
 {

@@ -53,8 +53,8 @@ internal ref struct WireWriter
     /// <summary>Reserves bytes for the caller to fill in.</summary>
     internal Span<byte> Skip(int count)
     {
-        Span<byte> room = _destination.Slice(Position, count);
+        Span<byte> reserved = _destination.Slice(Position, count);
         Position += count;
-        return room;
+        return reserved;
     }
 }

@@ -7,8 +7,9 @@ namespace Graft.Programs;
 /// The endpoint through which <c>graft exec</c> asks the local node to run a command alongside the application.
 /// </summary>
 /// <remarks>
-/// It is a Unix socket in the data directory, to which only the node's user and root can connect. A name in Linux's
-/// abstract namespace has no owner, so any user could claim it first and receive other users' file descriptors.
+/// The endpoint is a Unix socket in the data directory, to which only the node's user and root can connect. Linux's
+/// abstract socket namespace would be unsafe: names there have no owner, so any user could claim the name first and
+/// receive other users' file descriptors.
 /// </remarks>
 internal sealed class ExecEndpoint : IAsyncDisposable
 {
@@ -20,7 +21,7 @@ internal sealed class ExecEndpoint : IAsyncDisposable
     private readonly Task _accepting;
 
     /// <param name="home">The node's data directory.</param>
-    /// <param name="running">Returns the application if it is running on this machine.</param>
+    /// <param name="running">Returns the application, or null if it is not running on this machine.</param>
     /// <param name="elsewhere">Returns the machine that runs the application, if that is a different one.</param>
     /// <exception cref="IOException">The socket could not be created.</exception>
     internal ExecEndpoint(string home, Func<SupervisedProgram?> running, Func<Task<string?>> elsewhere)
@@ -32,11 +33,11 @@ internal sealed class ExecEndpoint : IAsyncDisposable
             _listener.Bind(new UnixDomainSocketEndPoint(_path));
             _listener.Listen();
         }
-        catch (Exception refused) when (refused is SocketException or ArgumentOutOfRangeException)
+        catch (Exception exception) when (exception is SocketException or ArgumentOutOfRangeException)
         {
             _listener.Dispose();
             _ended.Dispose();
-            throw new IOException($"{_path} can't be made. {refused.Message}", refused);
+            throw new IOException($"Can't create the socket {_path}. {exception.Message}", exception);
         }
 
         _accepting = AcceptAsync();
@@ -65,7 +66,8 @@ internal sealed class ExecEndpoint : IAsyncDisposable
                 serving.Add(ServeAsync(caller));
             }
         }
-        catch (Exception over) when (over is OperationCanceledException or SocketException or ObjectDisposedException)
+        catch (Exception exception)
+            when (exception is OperationCanceledException or SocketException or ObjectDisposedException)
         {
             await Task.WhenAll(serving);
         }
@@ -83,7 +85,7 @@ internal sealed class ExecEndpoint : IAsyncDisposable
 
             ExecReply reply = await _elsewhere() is { } machine
                 ? new ExecReply(ExecOutcome.Elsewhere, 0, machine)
-                : new ExecReply(ExecOutcome.Failed, 0, "The program isn't running now.");
+                : new ExecReply(ExecOutcome.Failed, 0, "The application is not running right now.");
             try
             {
                 await caller.SendAsync(reply.Encode());

@@ -3,23 +3,29 @@ using Graft.Server;
 
 namespace Graft.Programs;
 
-/// <summary>Copies a database of the program out of the log of pages, whether the program runs or not.</summary>
-/// <param name="options">The program. The copy is staged in its node's data directory.</param>
+/// <summary>
+/// Backs up one of the application's databases from the replicated page log, whether or not the application is running.
+/// </summary>
+/// <param name="options">The application's options. The copy is staged in the node's data directory.</param>
 internal sealed class ProgramBackup(ProgramOptions options)
 {
     private readonly Lock _gate = new();
 
-    // The databases that were copied since all of them were last.
+    // The databases that have been copied since the last complete backup of all databases.
     private readonly HashSet<string> _copied = new(StringComparer.Ordinal);
 
-    /// <summary>Writes the file as it is now.</summary>
-    /// <param name="pages">The group of the pages.</param>
-    /// <param name="name">Which database; null if there's only one.</param>
-    /// <param name="isLocal">Copies what this node has, without waiting for all confirmed commits.</param>
-    /// <param name="target">Gets the file.</param>
-    /// <param name="cancellation">Gives up.</param>
-    /// <returns>Whether every database of the program has now been backed up.</returns>
-    /// <exception cref="RequestRefusedException">There's no such database, or several and none was named.</exception>
+    /// <summary>Writes a copy of a database's current contents to a stream.</summary>
+    /// <param name="pages">The Raft group that replicates the database pages.</param>
+    /// <param name="name">The database name. May be null if there is only one database.</param>
+    /// <param name="isLocal">
+    /// Whether to copy this node's current state, without waiting for all acknowledged commits.
+    /// </param>
+    /// <param name="target">The stream that receives the database file.</param>
+    /// <param name="cancellation">Cancels the backup.</param>
+    /// <returns>Whether all of the application's databases have now been backed up.</returns>
+    /// <exception cref="RequestRefusedException">
+    /// The database does not exist, or there are several databases and no name was specified.
+    /// </exception>
     internal async Task<bool> WriteAsync(
         GraftGroup pages,
         string? name,
@@ -61,7 +67,9 @@ internal sealed class ProgramBackup(ProgramOptions options)
         }
     }
 
-    /// <summary>Records that a database was copied. Returns true if it was the last one that was missing.</summary>
+    /// <summary>
+    /// Records that a database was copied. Returns true if this copy completes a backup of all databases.
+    /// </summary>
     internal bool CompletesBackup(string name)
     {
         lock (_gate)
@@ -78,11 +86,14 @@ internal sealed class ProgramBackup(ProgramOptions options)
     }
 
     private static string Choose(string[] known, string? name) =>
-        known.Length == 0 ? throw new RequestRefusedException("the program hasn't written to a database yet")
+        known.Length == 0 ? throw new RequestRefusedException("the application has not written to a database yet")
         : name is null && known is [var only] ? only
         : name is not null && known.Contains(name, StringComparer.Ordinal) ? name
         : throw new RequestRefusedException(
-            (name is null ? $"the program has {known.Length} databases; name one" : $"there is no database '{name}'")
-                + $": {string.Join(", ", known)}"
+            (
+                name is null
+                    ? $"the application has {known.Length} databases; specify one of them"
+                    : $"database '{name}' not found; available databases"
+            ) + $": {string.Join(", ", known)}"
         );
 }

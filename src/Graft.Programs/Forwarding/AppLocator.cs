@@ -6,15 +6,15 @@ using Graft.Server;
 namespace Graft.Programs;
 
 /// <summary>
-/// Locates the application and connects to it, either locally or through another machine's node port. Thread-safe.
+/// Locates and connects to the application, either locally or through another machine's node port. Thread-safe.
 /// </summary>
 internal sealed class AppLocator : IAppLocator, IDisposable
 {
-    // A node raises no event when it learns of a new leader, so we poll, but only while there are connections or
-    // waiters.
+    // Nodes raise no event when the leader changes, so we poll, but only while there are connections or waiters.
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    // An application needs a moment to start listening, and a new leader needs a moment to start it.
+    // The range of retry delays. A new leader needs some time to start the application, and the application needs some
+    // time to start listening.
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
@@ -41,10 +41,10 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
     /// <param name="self">This node.</param>
     /// <param name="leader">
-    /// Returns the node that should run the application, as far as this node knows, or null if there is no leader.
+    /// Returns the node that should run the application, as far as this node knows, or null if no leader is known.
     /// </param>
     /// <param name="isUp">Returns whether the application is running on this machine.</param>
-    /// <param name="find">Returns a node's address, or null if it is unknown.</param>
+    /// <param name="find">Returns a node's address, or null if unknown.</param>
     /// <param name="dialer">Connects to other machines. Disposed with this instance.</param>
     /// <param name="time">The clock.</param>
     internal AppLocator(
@@ -65,7 +65,7 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     /// <summary>Creates a locator from a server's view of the cluster.</summary>
     /// <param name="cluster">The server's view of the cluster.</param>
     /// <param name="leader">
-    /// Returns the node that should run the application, as far as this node knows, or null if there is no leader.
+    /// Returns the node that should run the application, as far as this node knows, or null if no leader is known.
     /// </param>
     /// <param name="isUp">Returns whether the application is running on this machine.</param>
     internal static AppLocator Of(ClusterView cluster, Func<NodeId?> leader, Func<bool> isUp) =>
@@ -79,12 +79,12 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         );
 
     /// <summary>
-    /// Returns the HTTP route through which other machines connect to the application when it runs here.
+    /// Returns the HTTP route through which other machines connect to the application on this machine.
     /// </summary>
     /// <param name="rules">The listen rules. Only their application ports can be reached.</param>
     internal Route RouteFor(IReadOnlyList<ListenRule> rules)
     {
-        var calls = new ConnectionCalls(this, [.. rules.Select(static rule => rule.ProgramPort)]);
+        var calls = new AppTunnelEndpoint(this, [.. rules.Select(static rule => rule.ProgramPort)]);
         return new Route(MachineDialer.Path, RequiredPermission.Administrator)
         {
             Get = calls.ServeAsync,
@@ -94,43 +94,43 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
     public async ValueTask<ProgramStream> ConnectAsync(int port, CancellationToken cancellation)
     {
-        using var given = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended);
         for (int attempt = 0; ; attempt++)
         {
-            Task change = RefreshAsync(out NodeId? place);
+            Task change = RefreshAsync(out NodeId? leader);
             ProgramStream? connected =
-                place == _self ? await ConnectHereAsync(port, given.Token)
-                : place is { } other ? await ConnectThereAsync(other, port, given.Token)
-                : Fail("No node leads the cluster.");
+                leader == _self ? await ConnectHereAsync(port, linked.Token)
+                : leader is { } other ? await ConnectThereAsync(other, port, linked.Token)
+                : Fail("The cluster has no leader.");
             if (connected is not null)
             {
                 SetLastError("");
                 return connected;
             }
 
-            await WaitAsync(change, PauseAfter(attempt), given.Token);
+            await WaitAsync(change, PauseAfter(attempt), linked.Token);
         }
     }
 
     /// <summary>Connects to the application on this machine, waiting if it is still starting.</summary>
-    /// <returns>Null once the application has to run elsewhere.</returns>
+    /// <returns>The connection, or null as soon as this node is not the one that should run the application.</returns>
     internal async ValueTask<ProgramStream?> ConnectHereAsync(int port, CancellationToken cancellation)
     {
-        using var given = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended);
         for (int attempt = 0; ; attempt++)
         {
-            Task change = RefreshAsync(out NodeId? place);
-            if (place != _self)
+            Task change = RefreshAsync(out NodeId? leader);
+            if (leader != _self)
             {
                 return null;
             }
 
             if (!_isUpNow())
             {
-                SetLastError("The program is being started on this machine.");
-                await WaitAsync(change, Timeout.InfiniteTimeSpan, given.Token);
+                SetLastError("The application is starting on this machine.");
+                await WaitAsync(change, Timeout.InfiniteTimeSpan, linked.Token);
             }
-            else if (await LoopbackPort.ConnectAsync(port, given.Token) is { } connected)
+            else if (await LoopbackPort.ConnectAsync(port, linked.Token) is { } connected)
             {
                 return Track(connected, _self);
             }
@@ -139,17 +139,17 @@ internal sealed class AppLocator : IAppLocator, IDisposable
                 SetLastError(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"The program runs on this machine, and doesn't listen on port {port} of 127.0.0.1."
+                        $"The application is running on this machine but is not listening on port {port} of 127.0.0.1."
                     )
                 );
-                await WaitAsync(change, PauseAfter(attempt), given.Token);
+                await WaitAsync(change, PauseAfter(attempt), linked.Token);
             }
         }
     }
 
     /// <summary>
-    /// Re-checks the application's location. Call this when it starts or exits on this machine, so that waiters wake
-    /// immediately.
+    /// Re-checks the application's location. Call this when the application starts or exits on this machine, so that
+    /// waiters wake immediately.
     /// </summary>
     public void Refresh() => _ = RefreshAsync(out _);
 
@@ -171,11 +171,11 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     {
         if (await _findNode(node) is not { } address)
         {
-            return Fail($"Nobody has said where node {node}, which leads, is reached.");
+            return Fail($"The address of the leader, node {node}, is unknown.");
         }
 
-        using var given = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var attempt = new Link(node, () => TryCancel(given));
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var attempt = new Link(node, () => TryCancel(linked));
         if (!TryAdd(attempt))
         {
             return null;
@@ -183,17 +183,17 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
         try
         {
-            return await _dialer.ConnectAsync(address, port, given.Token) is { } connected
+            return await _dialer.ConnectAsync(address, port, linked.Token) is { } connected
                 ? Track(connected, node)
-                : Fail($"The node at {address} doesn't run the program.");
+                : Fail($"The node at {address} is not running the application.");
         }
-        catch (IOException lost)
+        catch (IOException exception)
         {
-            return Fail(lost.Message);
+            return Fail(exception.Message);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return Fail($"The program doesn't run at {address} any more.");
+            return Fail($"The application is no longer running at {address}.");
         }
         finally
         {
@@ -213,15 +213,15 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         }
     }
 
-    private void SetLastError(string trouble) => Volatile.Write(ref _lastError, trouble);
+    private void SetLastError(string error) => Volatile.Write(ref _lastError, error);
 
-    private ProgramStream? Fail(string why)
+    private ProgramStream? Fail(string error)
     {
-        SetLastError(why);
+        SetLastError(error);
         return null;
     }
 
-    // Tracks a connection so that it is closed when the application has to move.
+    // Tracks a connection, in order to close it when the application moves to another node.
     private ProgramStream? Track(ProgramStream connected, NodeId node)
     {
         var link = new Link(node, connected.Abort);
@@ -239,14 +239,14 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     {
         lock (_gate)
         {
-            bool isThere = (_leader is null || _leader == link.Node) && !_ended.IsCancellationRequested;
-            if (isThere)
+            bool isCurrent = (_leader is null || _leader == link.Node) && !_ended.IsCancellationRequested;
+            if (isCurrent)
             {
                 _links.Add(link);
                 Watch_NeedsLock();
             }
 
-            return isThere;
+            return isCurrent;
         }
     }
 
@@ -259,46 +259,46 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     }
 
     // Refreshes the location and returns a task that completes at the next change.
-    private Task RefreshAsync(out NodeId? place)
+    private Task RefreshAsync(out NodeId? leader)
     {
-        place = _findLeader();
+        leader = _findLeader();
         bool isUp = _isUpNow();
-        TaskCompletionSource? told = null;
+        TaskCompletionSource? changed = null;
         bool isLost;
         Task next;
         lock (_gate)
         {
-            if (place != _leader || isUp != _isUp)
+            if (leader != _leader || isUp != _isUp)
             {
-                _leaderless = place is null && _leader is not null ? _time.GetTimestamp() : _leaderless;
-                (_leader, _isUp, told) = (place, isUp, _change);
+                _leaderless = leader is null && _leader is not null ? _time.GetTimestamp() : _leaderless;
+                (_leader, _isUp, changed) = (leader, isUp, _change);
                 _change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
-            isLost = place is null && _links.Count > 0 && _time.GetElapsedTime(_leaderless) > LeaderlessMax;
+            isLost = leader is null && _links.Count > 0 && _time.GetElapsedTime(_leaderless) > LeaderlessMax;
             next = _change.Task;
         }
 
-        if (told is not null || isLost)
+        if (changed is not null || isLost)
         {
-            NodeId? now = place;
+            NodeId? now = leader;
             Cut(link => now is null ? isLost : link.Node != now);
-            told?.TrySetResult();
+            changed?.TrySetResult();
         }
 
         return next;
     }
 
-    private void Cut(Predicate<Link> isOver)
+    private void Cut(Predicate<Link> shouldClose)
     {
-        Link[] over;
+        Link[] closing;
         lock (_gate)
         {
-            over = [.. _links.Where(link => isOver(link))];
-            _links.ExceptWith(over);
+            closing = [.. _links.Where(link => shouldClose(link))];
+            _links.ExceptWith(closing);
         }
 
-        foreach (Link link in over)
+        foreach (Link link in closing)
         {
             link.End();
         }

@@ -3,10 +3,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
 
-/// <summary>A local port that proxies clients to the application, wherever in the cluster it runs.</summary>
+/// <summary>
+/// A local port that proxies clients to the application, on whichever node the application is running.
+/// </summary>
 /// <remarks>
-/// Dispose it before the application locator. While the application is moving, clients wait and are then served at its
-/// new location.
+/// Dispose the proxy before the application locator. During a failover, clients wait and are then served by the
+/// application on the new node.
 /// </remarks>
 internal sealed class AppProxy : IAsyncDisposable
 {
@@ -15,9 +17,9 @@ internal sealed class AppProxy : IAsyncDisposable
 
     internal const string WaitMaxText = "30 seconds";
 
-    private readonly IAsyncDisposable _door;
+    private readonly IAsyncDisposable _proxy;
 
-    private AppProxy(IAsyncDisposable door, int port) => (_door, Port) = (door, port);
+    private AppProxy(IAsyncDisposable proxy, int port) => (_proxy, Port) = (proxy, port);
 
     /// <summary>The listen port: the one in the rule, or the one that the OS chose.</summary>
     internal int Port { get; }
@@ -26,7 +28,7 @@ internal sealed class AppProxy : IAsyncDisposable
     /// <param name="rule">The listen address and the application's port.</param>
     /// <param name="mode">How the application learns the client's address.</param>
     /// <param name="proxies">The proxies whose forwarding headers are trusted, in HTTP mode.</param>
-    /// <param name="place">Locates the application.</param>
+    /// <param name="locator">Locates the application.</param>
     /// <param name="logger">The logger for errors, or null.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="IOException">The port is in use, or the address does not belong to this machine.</exception>
@@ -34,17 +36,17 @@ internal sealed class AppProxy : IAsyncDisposable
         ListenRule rule,
         ForwardMode mode,
         TrustedProxies proxies,
-        IAppLocator place,
+        IAppLocator locator,
         ILogger? logger,
         CancellationToken cancellation
-    ) => OpenAsync(rule, mode, proxies, place, logger, TimeProvider.System, cancellation);
+    ) => OpenAsync(rule, mode, proxies, locator, logger, TimeProvider.System, cancellation);
 
     /// <summary>Starts listening, using the given clock.</summary>
     internal static async Task<AppProxy> OpenAsync(
         ListenRule rule,
         ForwardMode mode,
         TrustedProxies proxies,
-        IAppLocator place,
+        IAppLocator locator,
         ILogger? logger,
         TimeProvider time,
         CancellationToken cancellation
@@ -54,56 +56,56 @@ internal sealed class AppProxy : IAsyncDisposable
         try
         {
             return mode == ForwardMode.Http
-                ? await OpenHttpAsync(rule, proxies, place, log, time, cancellation)
-                : OpenBytes(rule, mode, place, log, time);
+                ? await OpenHttpAsync(rule, proxies, locator, log, time, cancellation)
+                : OpenBytes(rule, mode, locator, log, time);
         }
         catch (Exception failure) when (failure is SocketException or IOException)
         {
-            throw new IOException($"Can't listen for {rule}: {failure.GetBaseException().Message}", failure);
+            throw new IOException($"Can't listen on {rule}: {failure.GetBaseException().Message}", failure);
         }
     }
 
     /// <summary>Stops accepting clients and waits briefly for in-flight requests.</summary>
-    public ValueTask DisposeAsync() => _door.DisposeAsync();
+    public ValueTask DisposeAsync() => _proxy.DisposeAsync();
 
-    /// <exception cref="ProgramAbsentException">The application could not be reached in time.</exception>
+    /// <exception cref="AppUnavailableException">The application could not be reached in time.</exception>
     internal static async ValueTask<ProgramStream> ConnectAsync(
-        IAppLocator place,
+        IAppLocator locator,
         int port,
         TimeProvider time,
         CancellationToken cancellation
     )
     {
-        using var late = new CancellationTokenSource(WaitMax, time);
-        using var given = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellation);
+        using var timeout = new CancellationTokenSource(WaitMax, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            return await place.ConnectAsync(port, given.Token);
+            return await locator.ConnectAsync(port, linked.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new ProgramAbsentException(place.LastError);
+            throw new AppUnavailableException(locator.LastError);
         }
     }
 
     private static async Task<AppProxy> OpenHttpAsync(
         ListenRule rule,
         TrustedProxies proxies,
-        IAppLocator place,
+        IAppLocator locator,
         ProxyLog log,
         TimeProvider time,
         CancellationToken cancellation
     )
     {
-        var door = new HttpProxy(rule, proxies, place, log, time);
+        var proxy = new HttpProxy(rule, proxies, locator, log, time);
         try
         {
-            await door.StartAsync(cancellation);
-            return new AppProxy(door, door.Port);
+            await proxy.StartAsync(cancellation);
+            return new AppProxy(proxy, proxy.Port);
         }
         catch
         {
-            await door.DisposeAsync();
+            await proxy.DisposeAsync();
             throw;
         }
     }
@@ -111,7 +113,7 @@ internal sealed class AppProxy : IAsyncDisposable
     private static AppProxy OpenBytes(
         ListenRule rule,
         ForwardMode mode,
-        IAppLocator place,
+        IAppLocator locator,
         ProxyLog log,
         TimeProvider time
     )
@@ -121,8 +123,8 @@ internal sealed class AppProxy : IAsyncDisposable
             log.ClientAddressHidden();
         }
 
-        var door = new TcpProxy(rule, namesCallers: mode == ForwardMode.Proxy, place, log, time);
-        door.Start();
-        return new AppProxy(door, door.Port);
+        var proxy = new TcpProxy(rule, namesCallers: mode == ForwardMode.Proxy, locator, log, time);
+        proxy.Start();
+        return new AppProxy(proxy, proxy.Port);
     }
 }

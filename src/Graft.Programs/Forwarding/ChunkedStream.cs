@@ -5,7 +5,7 @@ namespace Graft.Programs;
 
 /// <summary>
 /// A connection to the application through another node. Writes are sent in chunks, so that the end of input can be
-/// signalled while the application is still responding. TLS and HTTP offer no half-close.
+/// signaled while the application is still responding. TLS and HTTP offer no half-close.
 /// </summary>
 /// <remarks>
 /// A chunk is a 32-bit unsigned little-endian length followed by that many bytes. An empty chunk marks the end.
@@ -16,7 +16,7 @@ internal sealed class ChunkedStream(Stream connection, IDisposable owner) : Sequ
 {
     internal const int HeadBytes = sizeof(uint);
 
-    private const int PieceBytesMax = 64 * 1024;
+    private const int ChunkBytesMax = 64 * 1024;
 
     public override bool CanRead => true;
 
@@ -32,14 +32,14 @@ internal sealed class ChunkedStream(Stream connection, IDisposable owner) : Sequ
     {
         while (buffer.Length > 0)
         {
-            int count = Math.Min(buffer.Length, PieceBytesMax);
-            await WritePieceAsync(buffer[..count], cancellationToken);
+            int count = Math.Min(buffer.Length, ChunkBytesMax);
+            await WriteChunkAsync(buffer[..count], cancellationToken);
             buffer = buffer[count..];
         }
     }
 
     /// <summary>Signals the end of input.</summary>
-    internal ValueTask EndAsync() => WritePieceAsync(default, CancellationToken.None);
+    internal ValueTask EndAsync() => WriteChunkAsync(default, CancellationToken.None);
 
     public override Task FlushAsync(CancellationToken cancellationToken) => connection.FlushAsync(cancellationToken);
 
@@ -57,19 +57,19 @@ internal sealed class ChunkedStream(Stream connection, IDisposable owner) : Sequ
     }
 
     // Send header and data in one write, because each write may become a TLS record and a packet.
-    private async ValueTask WritePieceAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    private async ValueTask WriteChunkAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
     {
-        byte[] piece = ArrayPool<byte>.Shared.Rent(HeadBytes + bytes.Length);
+        byte[] chunk = ArrayPool<byte>.Shared.Rent(HeadBytes + bytes.Length);
         try
         {
-            BinaryPrimitives.WriteUInt32LittleEndian(piece, (uint)bytes.Length);
-            bytes.CopyTo(piece.AsMemory(HeadBytes));
-            await connection.WriteAsync(piece.AsMemory(0, HeadBytes + bytes.Length), cancellation);
+            BinaryPrimitives.WriteUInt32LittleEndian(chunk, (uint)bytes.Length);
+            bytes.CopyTo(chunk.AsMemory(HeadBytes));
+            await connection.WriteAsync(chunk.AsMemory(0, HeadBytes + bytes.Length), cancellation);
             await connection.FlushAsync(cancellation);
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(piece);
+            ArrayPool<byte>.Shared.Return(chunk);
         }
     }
 }

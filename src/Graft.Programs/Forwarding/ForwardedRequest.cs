@@ -14,7 +14,7 @@ namespace Graft.Programs;
 internal sealed class ForwardedRequest(TrustedProxies proxies) : HttpTransformer
 {
     /// <summary>
-    /// The destination prefix. Its host name is never resolved, because <see cref="IAppLocator"/> makes the
+    /// The destination prefix. The host name is never resolved, because <see cref="IAppLocator"/> opens the
     /// connections.
     /// </summary>
     internal const string Prefix = "http://program";
@@ -71,16 +71,16 @@ internal sealed class ForwardedRequest(TrustedProxies proxies) : HttpTransformer
     private static void AddForwardingHeaders(IPAddress? caller, HttpRequest request)
     {
         IHeaderDictionary headers = request.Headers;
-        if (headers.TryGetValue(Standard, out StringValues said) && !Usual.Any(headers.ContainsKey))
+        if (headers.TryGetValue(Standard, out StringValues forwarded) && !Usual.Any(headers.ContainsKey))
         {
             // An IPv6 address must be bracketed and quoted (RFC 7239, section 6).
             string node = caller?.AddressFamily == AddressFamily.InterNetworkV6 ? $"\"[{caller}]\"" : $"{caller}";
-            headers[Standard] = $"{said}, for={node}";
+            headers[Standard] = $"{forwarded}, for={node}";
             return;
         }
 
-        // The proxy uses X-Forwarded-*, so a Forwarded header may come from an untrusted client. Rack gives it
-        // precedence over the others.
+        // The proxy uses X-Forwarded-*, so a Forwarded header may come from an untrusted client. Remove that header,
+        // because Ruby's Rack prefers Forwarded to X-Forwarded-*.
         headers.Remove(Standard);
         headers[For] = string.Join(
             ", ",

@@ -16,9 +16,10 @@ namespace Graft.Programs;
 internal sealed class HttpProxy : IAsyncDisposable
 {
     private const string LostText =
-        "The connection to the program was lost after the request had been sent. It may have had an effect.\n";
+        "The connection to the application was lost after the request was sent. The outcome is unknown.\n";
 
-    // Go's web server accepts at least this much, and is commonly exposed to the internet without a proxy.
+    // The limit for request and response headers. Go's web server, which is commonly exposed to the internet without a
+    // proxy, accepts at least this much.
     private const int HeadKilobytesMax = 128;
     private const int HeadBytesMax = HeadKilobytesMax * 1024;
     private const int HeadersMax = 1000;
@@ -38,7 +39,7 @@ internal sealed class HttpProxy : IAsyncDisposable
     };
 
     private readonly ListenRule _rule;
-    private readonly IAppLocator _place;
+    private readonly IAppLocator _locator;
     private readonly ProxyLog _log;
     private readonly TimeProvider _time;
     private readonly HttpMessageInvoker _program;
@@ -47,9 +48,9 @@ internal sealed class HttpProxy : IAsyncDisposable
     private readonly WebApplication _web;
     private readonly IHttpForwarder _forwarder;
 
-    internal HttpProxy(ListenRule rule, TrustedProxies proxies, IAppLocator place, ProxyLog log, TimeProvider time)
+    internal HttpProxy(ListenRule rule, TrustedProxies proxies, IAppLocator locator, ProxyLog log, TimeProvider time)
     {
-        (_rule, _proxies, _place, _log, _time) = (rule, proxies, place, log, time);
+        (_rule, _proxies, _locator, _log, _time) = (rule, proxies, locator, log, time);
         _transformer = new ForwardedRequest(proxies);
         _program = new HttpMessageInvoker(
             new ProgramRequests(
@@ -81,8 +82,8 @@ internal sealed class HttpProxy : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        using var patience = new CancellationTokenSource(StopTimeout, _time);
-        await _web.StopAsync(patience.Token);
+        using var timeout = new CancellationTokenSource(StopTimeout, _time);
+        await _web.StopAsync(timeout.Token);
         await _web.DisposeAsync();
         _program.Dispose();
     }
@@ -124,8 +125,8 @@ internal sealed class HttpProxy : IAsyncDisposable
 
     private async Task ServeAsync(HttpContext context)
     {
-        // Check the application's location first, because a pooled connection may lead to where it ran a moment ago.
-        _place.Refresh();
+        // Check the application's location first, because a pooled connection may lead to the previous machine.
+        _locator.Refresh();
         if (
             ForwardedRequest.HasForwardedProto(context.Request)
             && !_proxies.Contains(context.Connection.RemoteIpAddress)
@@ -157,7 +158,10 @@ internal sealed class HttpProxy : IAsyncDisposable
             _log.Absent(absent.Message);
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
             context.Response.Headers.RetryAfter = "5";
-            await RespondAsync(context, $"The program isn't up: nobody has answered for {AppProxy.WaitMaxText}.\n");
+            await RespondAsync(
+                context,
+                $"The application is unavailable: timed out after {AppProxy.WaitMaxText} waiting for a connection.\n"
+            );
         }
         else if (context.Response.StatusCode == StatusCodes.Status502BadGateway)
         {
@@ -173,17 +177,17 @@ internal sealed class HttpProxy : IAsyncDisposable
         return context.Response.WriteAsync(text, context.RequestAborted);
     }
 
-    private static ProgramAbsentException? FindAbsence(Exception? failure) =>
-        failure is null or ProgramAbsentException
-            ? (ProgramAbsentException?)failure
+    private static AppUnavailableException? FindAbsence(Exception? failure) =>
+        failure is null or AppUnavailableException
+            ? (AppUnavailableException?)failure
             : FindAbsence(failure.InnerException);
 
-    // HttpClient retries a GET when a reused connection closes, because the application may just have closed it as
-    // idle. A new connection that closes without a response failed because of this request or an application exit, so
+    // HttpClient retries a GET when a reused connection closes, because the application may just have closed an idle
+    // connection. If a new connection closes without a response, the cause is this request or an application exit, so
     // treat that as an error.
     private async ValueTask<Stream> ConnectAsync(CancellationToken cancellation)
     {
-        ProgramStream program = await AppProxy.ConnectAsync(_place, _rule.ProgramPort, _time, cancellation);
+        ProgramStream program = await AppProxy.ConnectAsync(_locator, _rule.ProgramPort, _time, cancellation);
         program.MustRespond = true;
         return program;
     }

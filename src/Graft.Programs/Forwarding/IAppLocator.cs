@@ -1,20 +1,20 @@
 namespace Graft.Programs;
 
-/// <summary>Locates the application in the cluster and connects to it. Thread-safe.</summary>
+/// <summary>Locates and connects to the application, wherever in the cluster it runs. Thread-safe.</summary>
 internal interface IAppLocator
 {
     /// <summary>The reason that the last attempt to reach the application failed, or empty if none has.</summary>
     string LastError { get; }
 
     /// <summary>
-    /// Connects to a port on which the application listens on its machine's loopback address. Retries until connected,
-    /// and so waits for an application that is starting.
+    /// Connects to a loopback port on the machine that runs the application. Retries until connected, and so waits for
+    /// an application that is starting.
     /// </summary>
     /// <param name="port">The port.</param>
     /// <param name="cancellation">Cancels the attempt.</param>
     /// <returns>The connection, which fails once the application has to move to another machine.</returns>
     /// <exception cref="OperationCanceledException">
-    /// The attempt was cancelled. Nothing was sent to the application.
+    /// The attempt was canceled. Nothing was sent to the application.
     /// </exception>
     ValueTask<ProgramStream> ConnectAsync(int port, CancellationToken cancellation);
 

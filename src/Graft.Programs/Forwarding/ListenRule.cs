@@ -4,14 +4,14 @@ using System.Net;
 namespace Graft.Programs;
 
 /// <summary>
-/// A value of <c>--listen</c>: the address on which each machine listens, and the application port that it forwards to.
+/// A value of <c>--listen</c>: the address on which each machine listens, and the application port to forward to.
 /// </summary>
 /// <param name="Address">The address to listen on, or null for all of the machine's addresses.</param>
 /// <param name="Port">The port to listen on, or 0 to let the OS choose.</param>
-/// <param name="ProgramPort">The port on which the application listens, on its machine's loopback address.</param>
+/// <param name="ProgramPort">The loopback port on which the application listens.</param>
 internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
 {
-    private const string Expected = "[HOST]:PORT=PORT was expected, such as :8000=8001 or 127.0.0.1:80=3000";
+    private const string Expected = "Expected [HOST]:PUBLIC_PORT=APP_PORT, such as :8000=8001 or 127.0.0.1:80=3000";
 
     /// <summary>Parses a rule.</summary>
     /// <exception cref="FormatException">
@@ -24,7 +24,7 @@ internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
         int colon = equals < 0 ? -1 : text.LastIndexOf(':', equals);
         if (colon < 0)
         {
-            throw new FormatException($"\"{text}\" came, and {Expected}.");
+            throw new FormatException($"invalid value '{text}'. {Expected}.");
         }
 
         string host = text[..colon];
@@ -41,7 +41,7 @@ internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
             $"{(Address is null ? "" : new IPEndPoint(Address, 0).ToString()[..^2])}:{Port}={ProgramPort}"
         );
 
-    // An IPv6 address contains colons, so it must be in brackets.
+    // An IPv6 address must be in brackets because of the colons.
     private static IPAddress ParseHost(string text, string host)
     {
         bool isBracketed = host is ['[', .., ']'];
@@ -50,8 +50,8 @@ internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
             && isBracketed == host.Contains(':', StringComparison.Ordinal)
             ? address
             : throw new FormatException(
-                $"\"{text}\" has the host \"{host}\", and an IP address of this machine was expected, such as "
-                    + "127.0.0.1 or [::1], or nothing for all of them."
+                $"invalid host '{host}' in '{text}'. Expected an IP address of this machine, such as 127.0.0.1 or "
+                    + "[::1]. Omit the host to listen on all addresses."
             );
     }
 
@@ -60,7 +60,5 @@ internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
         && number >= min
         && number <= IPEndPoint.MaxPort
             ? number
-            : throw new FormatException(
-                $"\"{text}\" has the port \"{port}\", and a number from 1 to 65535 was expected."
-            );
+            : throw new FormatException($"invalid port '{port}' in '{text}'. Expected a number from 1 to 65535.");
 }

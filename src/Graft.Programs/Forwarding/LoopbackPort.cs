@@ -9,8 +9,8 @@ internal static class LoopbackPort
     private static readonly IPAddress[] Addresses = [IPAddress.Loopback, IPAddress.IPv6Loopback];
 
     /// <summary>Connects to a port.</summary>
-    /// <returns>Null if nothing is listening on it.</returns>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <returns>Null if nothing is listening on the port.</returns>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     internal static async ValueTask<ProgramStream?> ConnectAsync(int port, CancellationToken cancellation)
     {
         foreach (IPAddress address in Addresses)
@@ -44,7 +44,7 @@ internal static class LoopbackPort
         {
             socket.Shutdown(SocketShutdown.Send);
         }
-        catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
             // The application has already closed the connection.
         }

@@ -19,15 +19,15 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
 
     private const int ReasonCharactersMax = 500;
 
-    private static readonly TimeSpan ReachMax = TimeSpan.FromSeconds(3);
-    private static readonly HttpRequestOptionsKey<NodeAddress> Place = new("place");
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(3);
+    private static readonly HttpRequestOptionsKey<NodeAddress> NodeAddressKey = new("place");
 
-    // Connections are pooled, so the one that fetched the nonce is reused for the tunnel.
+    // Connections are pooled, so the connection that fetched the authentication nonce is reused for the tunnel.
     private readonly HttpMessageInvoker _http = new(
         new SocketsHttpHandler
         {
             ConnectCallback = (context, cancellation) => OpenAsync(network, context, cancellation),
-            ConnectTimeout = ReachMax,
+            ConnectTimeout = ConnectionTimeout,
             AllowAutoRedirect = false,
             UseCookies = false,
             UseProxy = false,
@@ -35,7 +35,9 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
         }
     );
 
-    /// <summary>Connects to a port of the application, waiting if it is still starting on that machine.</summary>
+    /// <summary>
+    /// Connects to a port of the application on another machine. Waits if the application is still starting.
+    /// </summary>
     /// <returns>Null if the application is not supposed to run there.</returns>
     /// <exception cref="IOException">
     /// The node is unreachable or refused the request. The message gives the reason.
@@ -52,8 +54,8 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
             HttpResponseMessage response = await _http.SendAsync(request, cancellation);
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
             {
-                var pieces = new ChunkedStream(await response.Content.ReadAsStreamAsync(cancellation), response);
-                return new ProgramStream(pieces, pieces.EndAsync);
+                var chunked = new ChunkedStream(await response.Content.ReadAsStreamAsync(cancellation), response);
+                return new ProgramStream(chunked, chunked.EndAsync);
             }
 
             using (response)
@@ -61,25 +63,28 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
                 return response.StatusCode == HttpStatusCode.Conflict
                     ? null
                     : throw new IOException(
-                        $"The node at {node} doesn't connect to the program: "
+                        $"The node at {node} failed to connect to the application: "
                             + await ExplainAsync(response, cancellation)
                     );
             }
         }
-        catch (HttpRequestException unreached)
+        catch (HttpRequestException exception)
         {
             throw new IOException(
-                $"The node at {node} can't be reached: {(unreached.InnerException ?? unreached).Message}",
-                unreached
+                $"The node at {node} is unreachable: {(exception.InnerException ?? exception).Message}",
+                exception
             );
         }
-        catch (Exception other) when (other is JsonException or KeyNotFoundException or FormatException)
+        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or FormatException)
         {
-            throw new IOException($"What answers at {node} is no node of Graft.", other);
+            throw new IOException($"The server at {node} is not a Graft node.", exception);
         }
-        catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
+        catch (OperationCanceledException timeout) when (!cancellation.IsCancellationRequested)
         {
-            throw new IOException($"The node at {node} hasn't answered within {ReachMax.TotalSeconds} s.", late);
+            throw new IOException(
+                $"The node at {node} did not respond within {ConnectionTimeout.TotalSeconds} s.",
+                timeout
+            );
         }
     }
 
@@ -92,7 +97,7 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
             Version = HttpVersion.Version11,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
-        request.Options.Set(Place, node);
+        request.Options.Set(NodeAddressKey, node);
 
         // Every node accepts this host name.
         request.Headers.Host = "localhost";
@@ -105,7 +110,7 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
         CancellationToken cancellation
     )
     {
-        context.InitialRequestMessage.Options.TryGetValue(Place, out NodeAddress address);
+        context.InitialRequestMessage.Options.TryGetValue(NodeAddressKey, out NodeAddress address);
         return new ConnectionStream(await network.ConnectAsync(address, cancellation));
     }
 
@@ -115,7 +120,8 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
         return $"{(int)response.StatusCode} {reason[..Math.Min(reason.Length, ReasonCharactersMax)].Trim()}";
     }
 
-    // Sends a proof bound to this request instead of the secret.
+    // Builds an Authorization header that proves knowledge of the cluster secret for this request only. The secret
+    // itself is never sent.
     private async Task<AuthenticationHeaderValue?> ProveAsync(
         NodeAddress node,
         string target,
@@ -127,22 +133,25 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
             return null;
         }
 
-        using HttpRequestMessage question = NewRequest(node, $"/api/v1/login/challenge?secret={credential.Name}");
-        using HttpResponseMessage answer = await _http.SendAsync(question, cancellation);
-        if (answer.StatusCode != HttpStatusCode.OK)
+        using HttpRequestMessage request = NewRequest(node, $"/api/v1/login/challenge?secret={credential.Name}");
+        using HttpResponseMessage response = await _http.SendAsync(request, cancellation);
+        if (response.StatusCode != HttpStatusCode.OK)
         {
-            throw new IOException($"The node at {node} takes no login: {await ExplainAsync(answer, cancellation)}");
+            throw new IOException(
+                $"Could not get an authentication challenge from the node at {node}: "
+                    + $"{await ExplainAsync(response, cancellation)}"
+            );
         }
 
-        using JsonDocument document = JsonDocument.Parse(await answer.Content.ReadAsStringAsync(cancellation));
-        JsonElement asked = document.RootElement;
+        using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
+        JsonElement challenge = document.RootElement;
         return new AuthenticationHeaderValue(
             RequestProof.Scheme,
             RequestProof.Create(
                 credential,
-                asked.GetProperty("nonce").GetBytesFromBase64(),
-                asked.GetProperty("salt").GetBytesFromBase64(),
-                asked.GetProperty("iterations").GetInt32(),
+                challenge.GetProperty("nonce").GetBytesFromBase64(),
+                challenge.GetProperty("salt").GetBytesFromBase64(),
+                challenge.GetProperty("iterations").GetInt32(),
                 HttpMethod.Get.Method,
                 target
             )

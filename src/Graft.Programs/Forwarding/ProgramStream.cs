@@ -5,9 +5,9 @@ namespace Graft.Programs;
 /// <param name="end">Signals the end of input to the application.</param>
 internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : SequentialStream
 {
-    private volatile bool _isCut;
+    private volatile bool _isAborted;
     private volatile bool _isWriteClosed;
-    private bool _hasAnswered;
+    private bool _hasResponded;
     private int _isDisposed;
 
     public override bool CanRead => true;
@@ -15,7 +15,7 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
     public override bool CanWrite => true;
 
     /// <summary>
-    /// Whether it is a protocol error for the application to close the connection without sending anything.
+    /// Whether reading fails if the application closes the connection without sending anything.
     /// </summary>
     internal bool MustRespond { get; set; }
 
@@ -26,39 +26,39 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
     internal ValueTask EndAsync() => end();
 
     /// <summary>
-    /// Aborts the stream because the application no longer runs there. Further reads and writes fail, because a clean
-    /// end would look like a complete response.
+    /// Aborts the stream because the application no longer runs on the connected machine. Further reads and writes
+    /// fail, because a clean end would look like a complete response.
     /// </summary>
     internal void Abort()
     {
-        _isCut = true;
+        _isAborted = true;
         bytes.Dispose();
     }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        ThrowIfCut();
+        ThrowIfAborted();
         int count = await bytes.ReadAsync(buffer, cancellationToken);
-        ThrowIfCut();
-        _hasAnswered |= count > 0;
-        return _hasAnswered || !MustRespond || buffer.Length == 0
+        ThrowIfAborted();
+        _hasResponded |= count > 0;
+        return _hasResponded || !MustRespond || buffer.Length == 0
             ? count
-            : throw new IOException("The program has ended the connection without an answer.");
+            : throw new IOException("The application closed the connection without responding.");
     }
 
-    // Ignores write errors. An application that rejects an upload responds early and closes the connection, and its
-    // response can still be read. If it has crashed instead, the next read fails.
+    // Ignores write errors. An application that rejects an upload responds early and closes the connection, and that
+    // response can still be read. If the application has crashed instead, the next read fails.
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer,
         CancellationToken cancellationToken = default
     )
     {
-        ThrowIfCut();
+        ThrowIfAborted();
         try
         {
             await (_isWriteClosed ? ValueTask.CompletedTask : bytes.WriteAsync(buffer, cancellationToken));
         }
-        catch (IOException) when (!_isCut)
+        catch (IOException) when (!_isAborted)
         {
             _isWriteClosed = true;
         }
@@ -70,7 +70,7 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
         {
             await (_isWriteClosed ? Task.CompletedTask : bytes.FlushAsync(cancellationToken));
         }
-        catch (IOException) when (!_isCut)
+        catch (IOException) when (!_isAborted)
         {
             _isWriteClosed = true;
         }
@@ -89,11 +89,11 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
         base.Dispose(disposing);
     }
 
-    private void ThrowIfCut()
+    private void ThrowIfAborted()
     {
-        if (_isCut)
+        if (_isAborted)
         {
-            throw new IOException("The program doesn't run there any more.");
+            throw new IOException("The application is no longer running on the connected machine.");
         }
     }
 }

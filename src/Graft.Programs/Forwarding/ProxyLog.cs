@@ -22,7 +22,10 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
     {
         if (logger is not null)
         {
-            Events.Hides(logger, $"The program behind {rule} can't see who calls: to it all come from 127.0.0.1.");
+            Events.Hides(
+                logger,
+                $"The application can't see client addresses for {rule}: all connections appear to come from 127.0.0.1."
+            );
         }
     }
 
@@ -33,25 +36,25 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
         {
             Events.Ignores(
                 logger,
-                $"{caller} sends X-Forwarded-Proto to {rule}, and isn't believed. If that's your proxy, add "
-                    + $"--trust-proxy {caller}."
+                $"Ignoring X-Forwarded-Proto from untrusted address {caller} on {rule}. "
+                    + $"If this address is your proxy, add --trust-proxy {caller}."
             );
         }
     }
 
-    internal void Absent(string why)
+    internal void Absent(string reason)
     {
         if (logger is not null && TryBegin() is { } others)
         {
-            Events.Absent(logger, $"A caller of {rule} has waited for the program in vain. {why}{others}");
+            Events.Absent(logger, $"A client on {rule} timed out waiting for the application. {reason}{others}");
         }
     }
 
-    internal void Lost(string why)
+    internal void Lost(string reason)
     {
         if (logger is not null && TryBegin() is { } others)
         {
-            Events.Lost(logger, $"A caller of {rule} has lost the program. {why}{others}");
+            Events.Lost(logger, $"A client on {rule} lost its connection to the application. {reason}{others}");
         }
     }
 
@@ -60,7 +63,7 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
     {
         lock (_gate)
         {
-            if (_lastLogged is { } told && time.GetElapsedTime(told) < Pause)
+            if (_lastLogged is { } last && time.GetElapsedTime(last) < Pause)
             {
                 _omitted++;
                 return null;
@@ -69,7 +72,7 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
             string others =
                 _omitted == 0
                     ? ""
-                    : string.Create(CultureInfo.InvariantCulture, $" {_omitted} such lines were left out before.");
+                    : string.Create(CultureInfo.InvariantCulture, $" Similar messages suppressed: {_omitted}.");
             (_lastLogged, _omitted) = (time.GetTimestamp(), 0);
             return others;
         }

@@ -13,7 +13,7 @@ internal sealed class TcpProxy : IAsyncDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly ListenRule _rule;
-    private readonly IAppLocator _place;
+    private readonly IAppLocator _locator;
     private readonly ProxyLog _log;
     private readonly TimeProvider _time;
     private readonly bool _sendsProxyHeader;
@@ -24,12 +24,12 @@ internal sealed class TcpProxy : IAsyncDisposable
 
     /// <param name="rule">The listen address and the application's port.</param>
     /// <param name="namesCallers">Whether to send the client's address using the PROXY protocol.</param>
-    /// <param name="place">Locates the application.</param>
+    /// <param name="locator">Locates the application.</param>
     /// <param name="log">Receives errors.</param>
     /// <param name="time">The clock.</param>
-    internal TcpProxy(ListenRule rule, bool namesCallers, IAppLocator place, ProxyLog log, TimeProvider time)
+    internal TcpProxy(ListenRule rule, bool namesCallers, IAppLocator locator, ProxyLog log, TimeProvider time)
     {
-        (_rule, _sendsProxyHeader, _place, _log, _time) = (rule, namesCallers, place, log, time);
+        (_rule, _sendsProxyHeader, _locator, _log, _time) = (rule, namesCallers, locator, log, time);
         _ended = _ending.Token;
         _listener = Bind(rule);
     }
@@ -102,15 +102,15 @@ internal sealed class TcpProxy : IAsyncDisposable
             {
                 return;
             }
-            catch (SocketException gone)
-                when (gone.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
+            catch (SocketException exception)
+                when (exception.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
             {
-                // The connection was closed before we accepted it.
+                // The client closed the connection before the accept completed.
             }
-            catch (SocketException none)
+            catch (SocketException exception)
             {
                 // Out of file descriptors. Wait for another connection to close.
-                _log.Lost(none.Message);
+                _log.Lost(exception.Message);
                 await Task.Delay(Pause, _time, CancellationToken.None);
             }
         }
@@ -125,53 +125,54 @@ internal sealed class TcpProxy : IAsyncDisposable
 
             // Keep-alive detects clients whose machine disappears without closing the connection.
             accepted.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            await using ProgramStream program = await AppProxy.ConnectAsync(_place, _rule.ProgramPort, _time, _ended);
+            await using ProgramStream program = await AppProxy.ConnectAsync(_locator, _rule.ProgramPort, _time, _ended);
             if (_sendsProxyHeader)
             {
-                string who = BuildProxyHeader(
+                string header = BuildProxyHeader(
                     (IPEndPoint)accepted.RemoteEndPoint!,
                     (IPEndPoint)accepted.LocalEndPoint!
                 );
-                await program.WriteAsync(Encoding.ASCII.GetBytes(who), _ended);
+                await program.WriteAsync(Encoding.ASCII.GetBytes(header), _ended);
             }
 
             await JoinAsync(caller, accepted, program);
         }
-        catch (ProgramAbsentException absent)
+        catch (AppUnavailableException absent)
         {
             _log.Absent(absent.Message);
         }
-        catch (Exception lost)
-            when (lost is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
         {
-            // One side has disconnected. The other finds out when its connection closes.
+            // One side has disconnected. The other side finds out when we close the remaining connection.
         }
     }
 
     // Copies in both directions. Either side may half-close and keep reading.
     private async Task JoinAsync(NetworkStream caller, Socket socket, ProgramStream program)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(_ended);
-        Task asking = AskAsync();
+        using var finished = CancellationTokenSource.CreateLinkedTokenSource(_ended);
+        Task sending = ForwardInputAsync();
         try
         {
-            await program.CopyToAsync(caller, over.Token);
+            await program.CopyToAsync(caller, finished.Token);
             socket.Shutdown(SocketShutdown.Send);
         }
         finally
         {
-            await over.CancelAsync();
-            await asking;
+            await finished.CancelAsync();
+            await sending;
         }
 
-        async Task AskAsync()
+        async Task ForwardInputAsync()
         {
             try
             {
-                await caller.CopyToAsync(program, over.Token);
+                await caller.CopyToAsync(program, finished.Token);
                 await program.EndAsync();
             }
-            catch (Exception lost) when (lost is IOException or ObjectDisposedException or OperationCanceledException)
+            catch (Exception exception)
+                when (exception is IOException or ObjectDisposedException or OperationCanceledException)
             {
                 program.Abort();
             }

@@ -34,8 +34,8 @@ internal sealed class TrustedProxies
     {
         int slash = text.IndexOf('/', StringComparison.Ordinal);
         IPAddress address = ParseAddress(text, slash < 0 ? text : text[..slash]);
-        int most = address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
-        int bits = slash < 0 ? most : ParseBits(text, text[(slash + 1)..], most);
+        int maxBits = address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
+        int bits = slash < 0 ? maxBits : ParseBits(text, text[(slash + 1)..], maxBits);
 
         // Clients with IPv4-mapped addresses are compared as IPv4, so normalize the rule in the same way.
         (address, bits) =
@@ -48,19 +48,19 @@ internal sealed class TrustedProxies
             : throw new FormatException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"\"{text}\" is neither one address nor a whole network. Write {address} for the address, or "
-                        + $"{first}/{bits} for the network."
+                    $"'{text}' has host bits set. Use {address} for a single address, or {first}/{bits} "
+                        + $"for the network."
                 )
             );
     }
 
-    private static int ParseBits(string text, string bits, int most) =>
-        int.TryParse(bits, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= most
+    private static int ParseBits(string text, string bits, int maxBits) =>
+        int.TryParse(bits, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= maxBits
             ? number
             : throw new FormatException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"\"{text}\" has \"{bits}\" behind the slash, and a number from 0 to {most} was expected."
+                    $"invalid prefix length '{bits}' in '{text}'. Expected a number from 0 to {maxBits}."
                 )
             );
 
@@ -74,7 +74,7 @@ internal sealed class TrustedProxies
         )
             ? parsed
             : throw new FormatException(
-                $"\"{text}\" came, and the proxy's IP address was expected, such as 10.0.0.9, or its network, such as "
+                $"invalid value '{text}'. Expected the proxy's IP address, such as 10.0.0.9, or a network, such as "
                     + "10.0.0.0/24 or fd00::/8."
             );
 

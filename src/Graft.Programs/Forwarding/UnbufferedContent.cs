@@ -3,7 +3,7 @@ using System.Net;
 namespace Graft.Programs;
 
 /// <summary>
-/// A request body of unknown length that is flushed after every write. Its sender may wait for a response to the first
+/// A request body of unknown length that is flushed after every write. The client may wait for a response to the first
 /// part, so nothing may stay in HttpClient's buffer.
 /// </summary>
 internal sealed class UnbufferedContent : HttpContent

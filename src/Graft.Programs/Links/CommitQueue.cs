@@ -5,12 +5,12 @@ using Graft.Supervisor;
 
 namespace Graft.Programs;
 
-/// <summary>The commits of one database on their way into the log, one after the other.</summary>
-/// <param name="run">The run that they belong to.</param>
+/// <summary>Submits the commits of one database to the replicated log, one at a time.</summary>
+/// <param name="run">The application run that the commits belong to.</param>
 /// <param name="database">The name of the database.</param>
-/// <param name="pageSize">Bytes of a page.</param>
-/// <param name="link">Where the decisions go.</param>
-/// <param name="observer">Sees the pages and the outcome of each transaction.</param>
+/// <param name="pageSize">The page size in bytes.</param>
+/// <param name="link">The connection to the supervisor, which receives the outcome of each commit.</param>
+/// <param name="observer">Receives the pages and the outcome of each transaction.</param>
 internal sealed class CommitQueue(
     PageRun run,
     string database,
@@ -37,7 +37,7 @@ internal sealed class CommitQueue(
     internal Action<string>? Refused { get; init; }
 
     /// <summary>Queues the next message for this database, waiting while the queue is full.</summary>
-    internal ValueTask AddAsync(ReceivedSupervisorMessage news) => _waiting.Writer.WriteAsync(news);
+    internal ValueTask AddAsync(ReceivedSupervisorMessage message) => _waiting.Writer.WriteAsync(message);
 
     /// <summary>Marks the end of the messages.</summary>
     internal void End() => _waiting.Writer.TryComplete();
@@ -47,11 +47,11 @@ internal sealed class CommitQueue(
     internal async Task<bool> RunAsync()
     {
         bool isOver = false;
-        await foreach (ReceivedSupervisorMessage news in _waiting.Reader.ReadAllAsync())
+        await foreach (ReceivedSupervisorMessage message in _waiting.Reader.ReadAllAsync())
         {
-            using (news)
+            using (message)
             {
-                isOver = isOver || !await TakeAsync(news);
+                isOver = isOver || !await TakeAsync(message);
                 if (isOver)
                 {
                     link.Kill();
@@ -62,10 +62,10 @@ internal sealed class CommitQueue(
         return !isOver;
     }
 
-    private async ValueTask<bool> TakeAsync(ReceivedSupervisorMessage news)
+    private async ValueTask<bool> TakeAsync(ReceivedSupervisorMessage message)
     {
         PageOutcome outcome;
-        if (news.Kind == SupervisorMessage.Dropped)
+        if (message.Kind == SupervisorMessage.Dropped)
         {
             outcome = _commit is { } begun ? await begun.DropAsync() : PageOutcome.Done;
             _commit = null;
@@ -73,9 +73,10 @@ internal sealed class CommitQueue(
             return outcome != PageOutcome.RunIsOver;
         }
 
-        (uint size, uint[] numbers, ReadOnlyMemory<byte> pages) = Read(news.Body);
-        PageCommit commit = _commit ??= run.Begin(database, news.Header.Number, pageSize, size);
-        outcome = commit.Reason.Length > 0 ? PageOutcome.Refused : await commit.SendAsync(numbers, pages, news.IsYes);
+        (uint size, uint[] numbers, ReadOnlyMemory<byte> pages) = Read(message.Body);
+        PageCommit commit = _commit ??= run.Begin(database, message.Header.Number, pageSize, size);
+        outcome =
+            commit.Reason.Length > 0 ? PageOutcome.Refused : await commit.SendAsync(numbers, pages, message.IsYes);
         if (outcome == PageOutcome.RunIsOver)
         {
             return false;
@@ -84,7 +85,7 @@ internal sealed class CommitQueue(
         observer.Add(numbers, pages.Span);
 
         // A rejection partway through is reported after the last part, because the supervisor always sends all parts.
-        if (news.IsYes)
+        if (message.IsYes)
         {
             _commit = null;
             if (outcome == PageOutcome.Done)
@@ -97,7 +98,7 @@ internal sealed class CommitQueue(
                 Refused?.Invoke(commit.Reason);
             }
 
-            link.Decide(news.Header.Number, outcome == PageOutcome.Done);
+            link.Decide(message.Header.Number, outcome == PageOutcome.Done);
         }
 
         return true;
@@ -108,9 +109,9 @@ internal sealed class CommitQueue(
         const int Counts = 8;
         uint size = BinaryPrimitives.ReadUInt32LittleEndian(body.Span);
         uint[] numbers = new uint[BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..])];
-        for (int place = 0; place < numbers.Length; place++)
+        for (int i = 0; i < numbers.Length; i++)
         {
-            numbers[place] = BinaryPrimitives.ReadUInt32LittleEndian(body.Span[(Counts + (4 * place))..]);
+            numbers[i] = BinaryPrimitives.ReadUInt32LittleEndian(body.Span[(Counts + (4 * i))..]);
         }
 
         return (size, numbers, body.Slice(Counts + (4 * numbers.Length), numbers.Length * pageSize));

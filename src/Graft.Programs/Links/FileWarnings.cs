@@ -21,11 +21,11 @@ internal sealed class FileWarnings(ILogger logger)
     }
 
     /// <summary>Records a finding from the supervisor (docs/internals/supervisor.md).</summary>
-    internal void Add(int kind, string what)
+    internal void Add(int kind, string subject)
     {
         lock (_gate)
         {
-            if (!_all.Add((kind, what)))
+            if (!_all.Add((kind, subject)))
             {
                 return;
             }
@@ -33,26 +33,26 @@ internal sealed class FileWarnings(ILogger logger)
 
         if (kind == OtherFolder)
         {
-            Log.Tells(logger, Describe(kind, what));
+            Log.Tells(logger, Describe(kind, subject));
         }
         else
         {
-            Log.Warns(logger, Describe(kind, what));
+            Log.Warns(logger, Describe(kind, subject));
         }
     }
 
-    private static string Describe(int kind, string what)
+    private static string Describe(int kind, string subject)
     {
         if (kind != Outsider)
         {
             return kind == OtherFolder
-                ? $"The program writes files in {what}. They stay on that machine."
-                : $"The program has opened the SQLite file {what}, which isn't replicated. To change that, start all "
-                    + $"machines with --database {what} too.";
+                ? $"The application writes files in {subject}. These files are not replicated."
+                : $"The application opened the SQLite database {subject}, which is not replicated. "
+                    + $"To replicate it, add --database {subject} on all machines.";
         }
 
-        string[] parts = what.Split(' ', 3);
-        return $"Process {parts[0]} ({parts.ElementAtOrDefault(1)}) has opened {parts.ElementAtOrDefault(2)} by "
-            + "itself, so what it writes may be lost. Start it by graft exec.";
+        string[] parts = subject.Split(' ', 3);
+        return $"Process {parts[0]} ({parts.ElementAtOrDefault(1)}) opened {parts.ElementAtOrDefault(2)} outside "
+            + "of Graft, so its writes may be lost. Start the process with graft exec.";
     }
 }

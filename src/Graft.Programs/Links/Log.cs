@@ -2,19 +2,23 @@ using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
 
-/// <summary>The node's log events about its application (docs/reference/events.md).</summary>
+/// <summary>The node's log events about the application (docs/reference/events.md).</summary>
 internal static partial class Log
 {
     [LoggerMessage(1601, LogLevel.Information, "The program is started on this machine, as run {Run}.")]
     internal static partial void Starts(ILogger logger, ulong run);
 
-    [LoggerMessage(1602, LogLevel.Information, "The program has ended with exit code {ExitCode}. {Why}")]
+    [LoggerMessage(1602, LogLevel.Information, "The application exited with code {ExitCode}. {Why}")]
     internal static partial void Ended(ILogger logger, int exitCode, string why);
 
-    [LoggerMessage(1603, LogLevel.Warning, "The program's supervisor has ended. {Why}")]
+    [LoggerMessage(
+        1603,
+        LogLevel.Warning,
+        "The application's supervisor has ended without reporting an exit code. {Why}"
+    )]
     internal static partial void Lost(ILogger logger, string why);
 
-    [LoggerMessage(1604, LogLevel.Error, "A commit of the program was refused, and it got a disk I/O error. {Why}")]
+    [LoggerMessage(1604, LogLevel.Error, "A commit was refused, and the application received a disk I/O error. {Why}")]
     internal static partial void Refused(ILogger logger, string why);
 
     [LoggerMessage(EventId = 1605, Message = "{What}")]

@@ -5,7 +5,7 @@ using Graft.Supervisor;
 namespace Graft.Programs;
 
 /// <summary>
-/// A message received from the supervisor. Its body is a rented buffer, valid until the message is disposed.
+/// A message received from the supervisor. The body is a rented buffer, valid until the message is disposed.
 /// </summary>
 internal sealed class ReceivedSupervisorMessage(MessageHeader header) : IDisposable
 {

@@ -12,11 +12,11 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     private readonly Lock _gate = new();
     private readonly byte[] _header = new byte[MessageHeader.Size];
 
-    // Large enough to read a commit of a few pages and its header in one call.
+    // Large enough to read a commit of a few pages, including the header, in one call.
     private readonly byte[] _buffer = new byte[32 << 10];
     private Memory<byte> _unread;
 
-    // The thread that reads a commit also submits it to the log.
+    // Reads complete inline where possible, so that the thread that reads a commit also submits the commit to the log.
     private readonly Stream _received = SocketNetwork.TryOpen(socket, static () => true)
         ?? new NetworkStream(socket, ownsSocket: true);
 
@@ -35,16 +35,16 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
         MessageHeader header = MessageHeader.Read(_header);
         if (header.Length is < 0 or > MessageHeader.LengthMax)
         {
-            throw new IOException($"The supervisor sent a message of {header.Length} bytes.");
+            throw new IOException($"The supervisor sent a message with an invalid length of {header.Length} bytes.");
         }
 
-        var news = new ReceivedSupervisorMessage(header);
-        if (await TryFillAsync(news.Buffer))
+        var message = new ReceivedSupervisorMessage(header);
+        if (await TryFillAsync(message.Buffer))
         {
-            return news;
+            return message;
         }
 
-        news.Dispose();
+        message.Dispose();
         return null;
     }
 
@@ -54,14 +54,14 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     /// <summary>Makes the supervisor kill all processes of the run immediately.</summary>
     internal void Kill() => Send(NodeMessage.Lease, 0, isYes: false);
 
-    /// <summary>Asks the application to exit, and has it killed after the timeout.</summary>
-    internal void Stop(TimeSpan patience) => Send(NodeMessage.Stop, (ulong)patience.TotalMilliseconds, isYes: false);
+    /// <summary>Asks the application to exit. The supervisor kills any remaining processes after the timeout.</summary>
+    internal void Stop(TimeSpan timeout) => Send(NodeMessage.Stop, (ulong)timeout.TotalMilliseconds, isYes: false);
 
     internal void Decide(ulong commit, bool isCommitted) => Send(NodeMessage.Decision, commit, isCommitted);
 
     internal void ReportMajority(bool hasMajority) => Send(NodeMessage.Majority, 0, hasMajority);
 
-    /// <summary>Hands a <c>graft exec</c> connection to the supervisor, which serves it from then on.</summary>
+    /// <summary>Passes a <c>graft exec</c> connection to the supervisor, which takes over from then on.</summary>
     internal void Execute(Socket caller) => Send(NodeMessage.Execute, 0, isYes: true, [(int)caller.Handle]);
 
     private void Send(NodeMessage kind, ulong number, bool isYes, params ReadOnlySpan<int> files)
@@ -87,7 +87,7 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
                 }
             }
         }
-        catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
             // The supervisor has exited. The receive loop will detect that.
         }
@@ -133,7 +133,7 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
 
             return true;
         }
-        catch (Exception gone) when (gone is IOException or ObjectDisposedException)
+        catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {
             return false;
         }

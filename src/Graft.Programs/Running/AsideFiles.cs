@@ -1,6 +1,8 @@
 namespace Graft.Programs;
 
-/// <summary>Moves database files aside, and remembers them until the operator has dealt with them.</summary>
+/// <summary>
+/// Renames database files that must not be overwritten, and tracks them until the operator deletes them.
+/// </summary>
 /// <param name="home">The node's data directory.</param>
 internal sealed class AsideFiles(string home)
 {
@@ -10,14 +12,14 @@ internal sealed class AsideFiles(string home)
     /// <summary>The suffix of a file that changed after this node last replicated it.</summary>
     internal const string NotReplicated = ".not-replicated";
 
-    // Each line is the path of a file that was moved aside.
+    // A file that lists the paths of the files that were moved aside, one per line.
     private readonly string _list = Path.Join(home, "program-files-aside");
 
     /// <summary>The files that were moved aside and still exist.</summary>
     internal string[] Find() =>
         File.Exists(_list) ? [.. File.ReadLines(_list).Distinct(StringComparer.Ordinal).Where(File.Exists)] : [];
 
-    /// <summary>Tells the operator what a file is, and how to adopt it.</summary>
+    /// <summary>Returns a message that explains why a file was moved aside and how to restore from that file.</summary>
     internal static string Describe(string aside)
     {
         int suffix = Math.Max(
@@ -25,29 +27,30 @@ internal sealed class AsideFiles(string home)
             aside.LastIndexOf(NotReplicated, StringComparison.Ordinal)
         );
         string path = suffix < 0 ? aside : aside[..suffix];
-        return $"{path} may have contained data that the cluster doesn't have, so it was moved to {aside}. The "
-            + "program uses the cluster's database. To replace that database with this file, run this where the "
-            + $"program runs: {RestoreCommand(path, aside)}. Delete the file when you no longer need it.";
+        return $"{path} may have contained data that the cluster doesn't have, so it was moved to {aside}. "
+            + "The application uses the cluster's database. "
+            + "To replace that database with the moved file, run this command on the machine that runs the "
+            + $"application: {RestoreCommand(path, aside)}. Delete the file when you no longer need it.";
     }
 
     /// <summary>The command that replaces the replicated database with the contents of a file.</summary>
     internal static string RestoreCommand(string database, string file) =>
         $"graft exec -- sqlite3 '{database}' \".restore '{file}'\"";
 
-    /// <summary>Whether a crash interrupted a move, so that the file's WAL is aside and the file isn't.</summary>
+    /// <summary>Whether a crash interrupted a move, so that the WAL was moved but the main file wasn't.</summary>
     internal static bool IsHalfMoved(string path, string suffix) => File.Exists(NextName(path, suffix) + "-wal");
 
-    /// <summary>Moves a database aside, with its WAL and journal.</summary>
-    /// <returns>Its new path.</returns>
+    /// <summary>Moves a database aside, including the WAL and journal.</summary>
+    /// <returns>The database's new path.</returns>
     internal string Move(string path, string suffix)
     {
         string aside = NextName(path, suffix);
         File.AppendAllLines(_list, [aside]);
 
-        // The WAL first: without it the file would lack its last transactions.
-        foreach (string end in ProgramDatabase.SidecarSuffixes.Where(end => File.Exists(path + end)))
+        // Move the WAL first. A main file that was moved without the WAL would lack the latest transactions.
+        foreach (string sidecar in ProgramDatabase.SidecarSuffixes.Where(sidecar => File.Exists(path + sidecar)))
         {
-            File.Move(path + end, aside + end);
+            File.Move(path + sidecar, aside + sidecar);
         }
 
         if (File.Exists(path))
@@ -56,14 +59,15 @@ internal sealed class AsideFiles(string home)
         }
         else
         {
-            // Only a WAL was left. This reserves the name.
+            // Only a WAL was left. Create an empty main file to reserve the name.
             File.Create(aside).Dispose();
         }
 
         return aside;
     }
 
-    // A name is taken if a file of that name exists, or if a file beside it would be overwritten.
+    // Returns the first free name. A name is taken if that file exists, or if the move would overwrite a sidecar file
+    // such as the WAL.
     private static string NextName(string path, string suffix)
     {
         string aside = path + suffix;
@@ -74,6 +78,6 @@ internal sealed class AsideFiles(string home)
 
         return aside;
 
-        bool Collides(string end) => File.Exists(path + end) && File.Exists(aside + end);
+        bool Collides(string sidecar) => File.Exists(path + sidecar) && File.Exists(aside + sidecar);
     }
 }

@@ -4,11 +4,12 @@ using Graft.DatabasePages;
 
 namespace Graft.Programs;
 
-/// <summary>Computes a digest of the committed contents of a SQLite database: its main file plus its WAL.</summary>
+/// <summary>Computes a digest of the committed contents of a SQLite database: the main file plus the WAL.</summary>
 /// <remarks>
-/// The digest is the sum of the pages' hashes, so a commit can update it incrementally, and a checkpoint doesn't change
-/// it. It detects accidental differences only. The formats are in https://sqlite.org/fileformat.html, sections 1.3
-/// and 4. The files are read directly, because opening them with SQLite would change them.
+/// The digest is the sum of the pages' hashes, so it can be updated incrementally on commit and is unaffected by
+/// checkpoints. Only accidental differences are detected. The file formats are described in
+/// https://sqlite.org/fileformat.html, sections 1.3 and 4. The files are read directly, because opening them with
+/// SQLite would change them.
 /// </remarks>
 internal static class ContentDigest
 {
@@ -84,7 +85,8 @@ internal static class ContentDigest
         return digest;
     }
 
-    // Collects the hashes of the committed pages. Returns the database size after the last commit, or null without one.
+    // Collects the hashes of the committed pages. Returns the database size after the last commit, or null if the WAL
+    // contains no commit.
     private static uint? ReadWal(
         string path,
         int pageSize,
@@ -133,7 +135,7 @@ internal static class ContentDigest
         return size;
     }
 
-    // The two 32-bit sums of section 4.2, the first one in the upper half.
+    // The WAL checksum (SQLite file format, section 4.2): two 32-bit sums, with the first in the upper half.
     private static ulong Checksum(ulong start, ReadOnlySpan<byte> bytes, bool isBigEndian)
     {
         unchecked

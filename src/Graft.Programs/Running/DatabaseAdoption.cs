@@ -1,26 +1,28 @@
 namespace Graft.Programs;
 
-/// <summary>Chooses the machine whose file becomes a database that the cluster doesn't have yet.</summary>
+/// <summary>
+/// Chooses which machine's file provides the initial contents of a database that the cluster doesn't have yet.
+/// </summary>
 /// <remarks>
-/// SQLite files can't be merged, and a program that starts without its file creates an empty one. So the program waits
-/// for every machine whose answer could change the choice.
+/// SQLite files can't be merged, and an application that finds no database file creates an empty one. So the
+/// application doesn't start until every machine that could affect the choice has responded.
 /// </remarks>
 internal static class DatabaseAdoption
 {
-    /// <summary>Chooses for a new cluster: the first machine that has the file.</summary>
+    /// <summary>For a new cluster, chooses the first machine that has the file.</summary>
     /// <param name="database">The name of the database.</param>
     /// <param name="machines">The machines, in the order of <c>-c</c>.</param>
     /// <returns>Null if no machine has the file.</returns>
-    /// <exception cref="IOException">The program has to wait. The message says for what.</exception>
+    /// <exception cref="IOException">The application can't start yet. The message gives the reason.</exception>
     internal static MachineFiles? ChooseAtFirstStart(string database, IReadOnlyList<MachineFiles> machines)
     {
         foreach (MachineFiles machine in machines)
         {
-            if (!machine.HasAnswered)
+            if (!machine.HasResponded)
             {
                 throw new IOException(
-                    $"{machine.Address} may have the database {database} that the program is to begin with, and "
-                        + "hasn't answered. Start graft run there too."
+                    $"Waiting for {machine.Address}, which may have the application's initial database {database} "
+                        + "and has not responded. Start graft run on that machine too."
                 );
             }
 
@@ -38,26 +40,28 @@ internal static class DatabaseAdoption
         return null;
     }
 
-    /// <summary>Chooses for a database that was added later: the file that the program used last.</summary>
+    /// <summary>
+    /// For a database that was added later, chooses the machine with the file that the application used last.
+    /// </summary>
     /// <param name="database">The name of the database.</param>
-    /// <param name="machines">The members that can run the program.</param>
+    /// <param name="machines">The members that can run the application.</param>
     /// <param name="lastRun">The number of the cluster's last run.</param>
     /// <returns>Null if no machine has the file.</returns>
-    /// <exception cref="IOException">The program has to wait. The message says for what.</exception>
+    /// <exception cref="IOException">The application can't start yet. The message gives the reason.</exception>
     internal static MachineFiles? ChooseLater(string database, IReadOnlyList<MachineFiles> machines, long lastRun)
     {
-        foreach (MachineFiles machine in machines.Where(static machine => machine.HasAnswered))
+        foreach (MachineFiles machine in machines.Where(static machine => machine.HasResponded))
         {
             RequireNamed(database, machine);
         }
 
         MachineFiles? newest = machines.Where(machine => machine.Has(database)).MaxBy(static each => each.LastRun);
-        if (newest?.LastRun != lastRun && machines.FirstOrDefault(static each => !each.HasAnswered) is { } silent)
+        if (newest?.LastRun != lastRun && machines.FirstOrDefault(static each => !each.HasResponded) is { } silent)
         {
             throw new IOException(
-                $"It waits for {silent.Address}, which may have the new database {database} and hasn't answered. "
-                    + $"Start graft run there with --database for {database}. If that machine is lost, remove it with "
-                    + "graft member remove."
+                $"Waiting for {silent.Address}, which may have the new database {database} and has not responded. "
+                    + $"Start graft run on that machine with --database for {database}. "
+                    + "If the machine is permanently lost, remove it with graft member remove."
             );
         }
 
@@ -69,8 +73,8 @@ internal static class DatabaseAdoption
         if (!machine.Names(database))
         {
             throw new IOException(
-                $"It waits for {machine.Address}, which may have the new database {database}. "
-                    + (machine.IsOldVersion ? "Upgrade Graft there, and restart" : "Restart")
+                $"Waiting for {machine.Address}, which may have the new database {database}. "
+                    + (machine.IsOldVersion ? "Upgrade Graft and restart" : "Restart")
                     + $" graft run on that machine with --database for {database}."
             );
         }

@@ -1,7 +1,7 @@
 namespace Graft.Programs;
 
 /// <summary>The current boot of the operating system.</summary>
-/// <param name="Id">Differs for every boot; empty if it's unknown.</param>
+/// <param name="Id">A value that is unique to each boot, or empty if unknown.</param>
 /// <param name="Started">When the system booted.</param>
 internal readonly record struct MachineBoot(Guid Id, DateTimeOffset Started)
 {

@@ -5,8 +5,8 @@ namespace Graft.Programs;
 
 /// <summary>Keeps the page group's membership in sync with the cluster's.</summary>
 /// <remarks>
-/// A node that joins the cluster joins all groups automatically. A removed node is removed only from the first group,
-/// and would otherwise count toward the page group's majority forever.
+/// A node that joins the cluster joins all groups automatically. But removing a node affects only the default group, so
+/// without this class the node would count toward the page group's quorum forever.
 /// </remarks>
 internal static class PageMembers
 {
@@ -16,7 +16,7 @@ internal static class PageMembers
 
     /// <summary>
     /// Waits until the machines of a new cluster are voters in the page group. At first the bootstrap node is the only
-    /// voter and would acknowledge commits that are only on its own disk. After a timeout, two voters are enough.
+    /// voter and would acknowledge commits that are stored on only one disk. After a timeout, two voters are enough.
     /// </summary>
     /// <param name="pages">The page group.</param>
     /// <param name="machines">The number of machines configured to run the application.</param>
@@ -32,8 +32,8 @@ internal static class PageMembers
         if (CountVoters() < Math.Min(machines, 2))
         {
             throw new IOException(
-                "No other machine has joined, so a commit would be on one disk alone. Start graft run on the other "
-                    + "machines that -c names."
+                "No other machine has joined, so commits would be stored on only one disk. "
+                    + "Start graft run on the other machines listed in -c."
             );
         }
 
@@ -41,8 +41,8 @@ internal static class PageMembers
     }
 
     /// <summary>
-    /// Returns a warning if some members do not have the pages yet. They become voters in the first group much earlier,
-    /// and so appear to be complete.
+    /// Returns a warning if some members do not have the pages yet. A new member becomes a voter in the default group
+    /// much earlier, and so appears to have caught up.
     /// </summary>
     /// <param name="main">The members of the cluster.</param>
     /// <param name="pages">The members of the page group.</param>
@@ -62,16 +62,17 @@ internal static class PageMembers
 
         return missing == 0
             ? ""
-            : $"{missing} of {voters} machines {(missing == 1 ? "lacks" : "lack")} the program's database, or part of "
-                + "it. Wait until they have it before you stop or replace another one.";
+            : $"{missing} of {voters} machines {(missing == 1 ? "lacks" : "lack")} a complete copy of the "
+                + "application's "
+                + "database. Wait for replication to finish before you stop or replace another machine.";
     }
 
     /// <summary>
-    /// Removes members that have left the cluster from the page group, for as long as this node is its leader.
+    /// Removes members that have left the cluster from the page group, for as long as this node leads the page group.
     /// </summary>
-    /// <param name="main">The cluster's first group.</param>
+    /// <param name="main">The cluster's default group.</param>
     /// <param name="pages">The page group.</param>
-    /// <param name="ended">Cancelled when this node loses leadership.</param>
+    /// <param name="ended">Canceled when this node loses leadership.</param>
     internal static async Task FollowAsync(GraftGroup main, GraftGroup pages, CancellationToken ended)
     {
         while (!ended.IsCancellationRequested)
@@ -91,7 +92,7 @@ internal static class PageMembers
                     await pages.Roster.ChangeAsync(new MembersRequest(change), cancellation: ended);
                 }
             }
-            catch (Exception late) when (late is GraftException or OperationCanceledException)
+            catch (Exception exception) when (exception is GraftException or OperationCanceledException)
             {
                 // Too few members are reachable, or another change is in progress. Retry later.
             }

@@ -3,14 +3,14 @@ using Graft.Supervisor;
 namespace Graft.Programs;
 
 /// <summary>One of the application's SQLite files.</summary>
-/// <param name="Name">The cluster-wide name: the file name without its directory.</param>
+/// <param name="Name">The cluster-wide name: the file name without the directory.</param>
 /// <param name="Path">The path on this machine.</param>
 internal sealed record ProgramDatabase(string Name, string Path)
 {
     /// <summary>The suffixes of the sidecar files that SQLite keeps next to a database.</summary>
     internal static readonly string[] SidecarSuffixes = ["-wal", "-shm", "-journal"];
 
-    /// <summary>The full path of the file itself, if <see cref="Path"/> is a link. SQLite puts the WAL there.</summary>
+    /// <summary>The full path with symbolic links resolved. SQLite creates the WAL next to this path.</summary>
     internal string RealPath => PhysicalPath.Resolve(Path);
 
     internal bool Exists => new FileInfo(RealPath) is { Exists: true, Length: > 0 };

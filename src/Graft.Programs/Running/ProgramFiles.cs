@@ -3,14 +3,16 @@ using Graft.DatabasePages;
 
 namespace Graft.Programs;
 
-/// <summary>The files that the program opens. Each start gets new ones, made from the log of pages.</summary>
+/// <summary>
+/// The database files that the application opens. They are rebuilt from the replicated pages before each start.
+/// </summary>
 /// <remarks>
-/// A file is replaced only if its contents were replicated. Any other file is adopted if the log has no such database
-/// yet, and moved aside otherwise.
+/// A file is replaced only if its contents were replicated. Any other file is adopted as the initial contents if the
+/// cluster doesn't have that database yet, and is moved aside otherwise.
 /// </remarks>
 internal sealed class ProgramFiles : IDisposable
 {
-    // The notes of a node have a size limit.
+    // The maximum number of moved files to describe, because NodeVitals.ProgramNotes has a size limit.
     private const int AsideNotesMax = 4;
 
     private readonly IReadOnlyList<ProgramDatabase> _databases;
@@ -18,14 +20,14 @@ internal sealed class ProgramFiles : IDisposable
     private readonly AsideFiles _aside;
     private readonly Dictionary<string, ReplicatedContent> _contents;
 
-    // Lists the files that were created here or adopted from here.
+    // A file that lists the database files that were created on this machine or adopted from this machine.
     private readonly string _knownPath;
     private readonly string _lastRunPath;
     private readonly Lock _gate = new();
     private readonly List<ProgramDatabase> _changed = [];
     private bool _hasMade;
 
-    /// <param name="databases">The files.</param>
+    /// <param name="databases">The application's database files.</param>
     /// <param name="home">The node's data directory.</param>
     /// <param name="boot">The current boot of this machine.</param>
     /// <param name="warn">Logs a warning.</param>
@@ -47,7 +49,7 @@ internal sealed class ProgramFiles : IDisposable
     /// <summary>Whether this machine has a database file that may be missing from the log.</summary>
     internal bool HasOwn => _databases.Any(database => database.Exists && !IsKnown(database));
 
-    /// <summary>The number of the last run of the program on this machine; 0 if none is recorded.</summary>
+    /// <summary>The number of the application's last run on this machine, or 0 if none is recorded.</summary>
     internal long LastRun
     {
         get =>
@@ -81,7 +83,8 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     /// <summary>
-    /// Warns about files that changed while this node was stopped. The program may not start here for a long time.
+    /// Warns about files that changed while this node was stopped. Otherwise the changes would go unnoticed until the
+    /// application starts on this machine, which may be much later.
     /// </summary>
     internal void FindChanged(CancellationToken cancellation)
     {
@@ -95,7 +98,8 @@ internal sealed class ProgramFiles : IDisposable
                 && !content.Covers(path, ContentDigest.Compute(path, hashes: null, cancellation));
             lock (_gate)
             {
-                // Otherwise the file was being replaced while it was read.
+                // Once Make has been called, an apparent change may only mean that the file was replaced during the
+                // read.
                 if (isChanged && !_hasMade)
                 {
                     _changed.Add(database);
@@ -105,12 +109,12 @@ internal sealed class ProgramFiles : IDisposable
         }
     }
 
-    /// <summary>Prepares the files for a run. No process has them open.</summary>
+    /// <summary>Prepares the files for a run. No process may have them open.</summary>
     /// <param name="databases">The databases of the run.</param>
-    /// <param name="source">What the log has.</param>
-    /// <param name="cancellation">Gives up.</param>
-    /// <returns>Whether the program begins with a file that the log doesn't have.</returns>
-    /// <exception cref="IOException">A file can't be made or moved.</exception>
+    /// <param name="source">The replicated pages.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <returns>Whether the application starts with an existing file that the log doesn't have yet.</returns>
+    /// <exception cref="IOException">A file can't be created or moved.</exception>
     internal bool Make(IReadOnlyList<ProgramDatabase> databases, PageSource source, CancellationToken cancellation)
     {
         lock (_gate)
@@ -119,7 +123,7 @@ internal sealed class ProgramFiles : IDisposable
             _changed.RemoveAll(databases.Contains);
         }
 
-        bool isWhole = false;
+        bool hasUnreplicatedFile = false;
         foreach (ProgramDatabase database in databases)
         {
             if (source.Databases.Any(known => known.Name == database.Name))
@@ -135,16 +139,16 @@ internal sealed class ProgramFiles : IDisposable
             }
 
             _contents[database.Name].BeginEmpty();
-            isWhole |= database.Exists;
+            hasUnreplicatedFile |= database.Exists;
         }
 
-        return isWhole;
+        return hasUnreplicatedFile;
     }
 
     /// <summary>Returns the observer that must see every commit of a database.</summary>
     internal ICommitObserver ObserverOf(string name) => _contents[name];
 
-    /// <summary>Ends a run, after all its processes have exited.</summary>
+    /// <summary>Ends a run. Call this after all of the run's processes have exited.</summary>
     internal void EndRun()
     {
         foreach (ProgramDatabase database in _databases)
@@ -154,19 +158,20 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     private static bool HasData(string path) =>
-        Array.Exists(["", "-wal", "-journal"], end => new FileInfo(path + end) is { Exists: true, Length: > 0 });
+        Array.Exists(["", "-wal", "-journal"], suffix => new FileInfo(path + suffix) is { Exists: true, Length: > 0 });
 
-    // The main file last: a WAL without it would look like data that the cluster lacks.
+    // Delete the main file last, because a leftover WAL would look like data that the cluster lacks.
     private static void Delete(string path)
     {
-        Array.ForEach(ProgramDatabase.SidecarSuffixes, end => File.Delete(path + end));
+        Array.ForEach(ProgramDatabase.SidecarSuffixes, suffix => File.Delete(path + suffix));
         File.Delete(path);
     }
 
     private static string DescribeChanged(ProgramDatabase database) =>
-        $"{database.RealPath} was changed without Graft, and the cluster doesn't have these changes. The file will be "
-        + "moved aside when the program starts on this machine. To replace the cluster's database with it, copy it to "
-        + $"the machine where the program runs, and run there: {AsideFiles.RestoreCommand(database.Path, "COPY")}";
+        $"{database.RealPath} was modified outside of Graft, and the cluster doesn't have these changes. "
+        + "The file will be moved aside when the application starts on this machine. "
+        + "To replace the cluster's database with this file, copy the file to the machine that runs the application, "
+        + $"and run this command there: {AsideFiles.RestoreCommand(database.Path, "COPY")}";
 
     private void Replace(ProgramDatabase database, PageSource source, CancellationToken cancellation)
     {
@@ -178,11 +183,12 @@ internal sealed class ProgramFiles : IDisposable
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
         if (!mustKeep)
         {
-            // First, so that the disk needn't have space for both files.
+            // Delete the old file first, so that the disk doesn't need space for both files.
             Delete(path);
         }
 
-        // Under another name, so that a crash leaves no incomplete file that would have to be kept.
+        // Build the file under a temporary name. Otherwise a crash could leave an incomplete database that the next
+        // start would have to preserve.
         string fresh = path + ".graft-new";
         try
         {

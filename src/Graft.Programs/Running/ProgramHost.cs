@@ -6,18 +6,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
 
-/// <summary>Runs the program while this node leads.</summary>
+/// <summary>Runs the application while this node is the leader.</summary>
 /// <remarks>
-/// Two groups lead here: the one of the pages, and the node's first one, which people see and hand over
-/// (<c>graft leader</c>). The program follows the first one. Before the pages' leadership is given away, the program
-/// has ended, and the log says so.
+/// Two Raft groups are involved: the page group, and the default group, whose leader users see and can change with
+/// <c>graft leader</c>. The application follows the leader of the default group. Leadership of the page group is
+/// transferred only after the application has exited and the log records the end of the run.
 /// </remarks>
-/// <param name="options">The program.</param>
-/// <param name="node">The node.</param>
-/// <param name="pages">The group of the pages.</param>
-/// <param name="files">The program's files on this machine.</param>
-/// <param name="machines">The other ones.</param>
-/// <param name="logger">The node's.</param>
+/// <param name="options">The application's options.</param>
+/// <param name="node">This node.</param>
+/// <param name="pages">The page group.</param>
+/// <param name="files">The application's files on this machine.</param>
+/// <param name="machines">Queries the other machines about their files.</param>
+/// <param name="logger">The node's logger.</param>
 internal sealed class ProgramHost(
     ProgramOptions options,
     GraftNode node,
@@ -31,7 +31,7 @@ internal sealed class ProgramHost(
     private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(1);
 
-    // How long another node must be the first group's leader before the application moves.
+    // How long another node must be the default group's leader before the application moves.
     private static readonly TimeSpan MoveDelay = TimeSpan.FromMilliseconds(300);
 
     private static readonly TimeSpan EndRunTimeout = TimeSpan.FromSeconds(3);
@@ -43,16 +43,16 @@ internal sealed class ProgramHost(
 
     internal FileWarnings Findings { get; } = new(logger);
 
-    /// <summary>The application's last exit code, or null if it has not exited yet.</summary>
+    /// <summary>The application's last exit code, or null if there is none yet.</summary>
     internal int? ExitCode { get; private set; }
 
-    /// <summary>Why the application cannot start here although this node is the leader. Empty if it can.</summary>
+    /// <summary>The reason why the application cannot start although this node is the leader, or empty.</summary>
     internal string StartError { get; private set; } = "";
 
     /// <summary>Called when the application starts or exits on this machine.</summary>
     internal Action? Changed { get; init; }
 
-    /// <summary>The application, while it runs on this machine.</summary>
+    /// <summary>The application, or null if it isn't running on this machine.</summary>
     internal SupervisedProgram? Running => _running;
 
     /// <summary>Adds this machine's database files to a report.</summary>
@@ -92,12 +92,13 @@ internal sealed class ProgramHost(
                 // This node lost leadership or was asked to stop.
                 StartError = "";
             }
-            catch (RejectedException over) when (over.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
+            catch (RejectedException rejected)
+                when (rejected.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
             {
                 return;
             }
-            catch (Exception trouble)
-                when (trouble
+            catch (Exception exception)
+                when (exception
                         is GraftException
                             or IOException
                             or Storage.DiskException
@@ -105,11 +106,11 @@ internal sealed class ProgramHost(
                             or Win32Exception
                 )
             {
-                string said = $"The program can't be started on this machine yet. {trouble.Message}";
-                if (StartError != said)
+                string message = $"The application can't start on this machine yet. {exception.Message}";
+                if (StartError != message)
                 {
-                    StartError = said;
-                    Log.Warns(logger, said);
+                    StartError = message;
+                    Log.Warns(logger, message);
                 }
 
                 await PauseAsync(PauseMin, stop);
@@ -122,17 +123,17 @@ internal sealed class ProgramHost(
 
     private async Task LeadAsync(CancellationToken leading, CancellationToken stop)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
         await Task.Run(() => Supervisor.LastRun.End(options.Home), CancellationToken.None);
-        await EndLastRunAsync(either.Token);
+        await EndLastRunAsync(linked.Token);
         TimeSpan pause = PauseMin;
-        while (!either.IsCancellationRequested)
+        while (!linked.IsCancellationRequested)
         {
-            (NodeId? elsewhere, ProgramDatabase[] toAdopt) = await FindPlaceAsync(either.Token);
+            (NodeId? elsewhere, ProgramDatabase[] toAdopt) = await ChoosePlacementAsync(linked.Token);
             if (elsewhere is { } other && toAdopt.Length == 0)
             {
                 StartError = "";
-                await pages.TransferLeadershipAsync(other, cancellation: either.Token);
+                await pages.TransferLeadershipAsync(other, cancellation: linked.Token);
                 return;
             }
 
@@ -146,13 +147,13 @@ internal sealed class ProgramHost(
                 files.EndRun();
             }
 
-            if (either.IsCancellationRequested || (elsewhere is null && IsLedElsewhere()))
+            if (linked.IsCancellationRequested || (elsewhere is null && IsLedElsewhere()))
             {
                 continue;
             }
 
             pause = TimeProvider.System.GetElapsedTime(began) > PauseMax ? PauseMin : pause;
-            await PauseAsync(pause, either.Token);
+            await PauseAsync(pause, linked.Token);
             pause = pause * 2 < PauseMax ? pause * 2 : PauseMax;
         }
     }
@@ -179,8 +180,10 @@ internal sealed class ProgramHost(
         await _log.EndRunAsync(run, cancellation);
     }
 
-    // Returns the machine that has to lead next (null for this one), and the new databases whose files are here.
-    private async Task<(NodeId? Elsewhere, ProgramDatabase[] ToAdopt)> FindPlaceAsync(CancellationToken cancellation)
+    // Returns the node that must lead next (null for this node), and the new databases to adopt from this machine.
+    private async Task<(NodeId? Elsewhere, ProgramDatabase[] ToAdopt)> ChoosePlacementAsync(
+        CancellationToken cancellation
+    )
     {
         (string[] replicated, long lastRun) = await ReadCatalogAsync(cancellation);
         string[] named = [.. options.Databases.Select(static database => database.Name)];
@@ -208,23 +211,24 @@ internal sealed class ProgramHost(
         [
             .. options.Databases.Where(database => holders.GetValueOrDefault(database.Name)?.Node == node.Id),
         ];
-        Array.ForEach(toAdopt, database => TellAdoption(database, all));
+        Array.ForEach(toAdopt, database => LogAdoption(database, all));
         MachineFiles? next = holders.Values.FirstOrDefault(holder => holder is not null && holder.Node != node.Id)
             ?? FindMachineNaming(unnamed, named, all);
         if (next is null && added.Length == 0)
         {
-            // The first group will have a leader soon, because both groups have the same members.
+            // The default group will have a leader soon, because both groups have the same members.
             await _main.WaitAsync(ReadConsistency.Linearizable, cancellation: cancellation);
             if (IsLedElsewhere() && _main.Leader is { } other && await pages.IsMemberHaltedAsync(other))
             {
-                // The program can't run on a node that has stopped applying its pages, so the leadership comes here.
+                // The application can't run on a node that has stopped applying pages, so transfer leadership to this
+                // node.
                 await _main.TransferLeadershipAsync(node.Id, cancellation: cancellation);
             }
 
             return (IsLedElsewhere() ? _main.Leader : null, []);
         }
 
-        // The program follows the leader of the first group.
+        // The application follows the leader of the default group.
         NodeId leader = next is null || toAdopt.Length > 0 ? node.Id : next.Node;
         if (leader != _main.Leader)
         {
@@ -234,8 +238,9 @@ internal sealed class ProgramHost(
         return (next?.Node, toAdopt);
     }
 
-    // Here the program would start without a database that the cluster has. If no machine names that database any
-    // more, it was removed on purpose.
+    // Finds a machine that is configured with a replicated database that this machine's --database options omit. The
+    // application would start without that database here. If no machine is configured with the database anymore, the
+    // operator removed it on purpose.
     private MachineFiles? FindMachineNaming(string[] unnamed, string[] named, MachineFiles[] all)
     {
         MachineFiles? other = Array.Find(all, machine =>
@@ -248,23 +253,23 @@ internal sealed class ProgramHost(
             string lacking = string.Join(", ", unnamed.Where(other.Names));
             Log.Warns(
                 logger,
-                $"This machine was started without --database for {lacking}, so the program moves to {other.Address}. "
-                    + "Start all machines with the same databases."
+                $"This machine was started without --database for {lacking}, so the application is moving to "
+                    + $"{other.Address}. Start all machines with the same --database options."
             );
         }
 
         return other;
     }
 
-    private void TellAdoption(ProgramDatabase database, MachineFiles[] all)
+    private void LogAdoption(ProgramDatabase database, MachineFiles[] all)
     {
-        Log.Tells(logger, $"The cluster adopts {database.Name} from this machine.");
+        Log.Tells(logger, $"Adopting this machine's {database.Name} as the cluster's database.");
         foreach (MachineFiles other in all.Where(machine => machine.Node != node.Id && machine.Has(database.Name)))
         {
             Log.Warns(
                 logger,
-                $"{other.Address} has a file {database.Name} too, which isn't used. If it differs, it will be moved "
-                    + "aside when the program starts there."
+                $"{other.Address} also has a file named {database.Name}, which will not be used. If the contents "
+                    + "differ, that file will be moved aside when the application starts on that machine."
             );
         }
     }
@@ -294,12 +299,12 @@ internal sealed class ProgramHost(
         return source is null ? null : await Task.Run(() => files.Make(databases, source, leading), leading);
     }
 
-    // Replicates files without starting the program, which needs a file from another machine too. The supervisor sends
-    // all pages before it starts its command, so that command needn't do anything.
+    // Replicates this machine's files without starting the application, which also needs a file from another machine.
+    // The supervisor sends all pages before starting the command, so a no-op command is enough.
     private async Task AdoptAsync(ProgramDatabase[] databases, CancellationToken leading, CancellationToken stop)
     {
         PageRun run = await _log.BeginRunAsync(leading);
-        if (await MakeFilesAsync(run, databases, leading) is not { } isWhole)
+        if (await MakeFilesAsync(run, databases, leading) is not { } hasUnreplicatedFile)
         {
             return;
         }
@@ -311,21 +316,21 @@ internal sealed class ProgramHost(
                 Command = ["true"],
             },
             run,
-            isWhole,
+            hasUnreplicatedFile,
             pages,
             Findings,
             files.ObserverOf,
             logger
         );
         await idle.RunAsync(leading, stop);
-        using var patience = new CancellationTokenSource(EndRunTimeout);
-        await run.EndAsync(patience.Token);
+        using var timeout = new CancellationTokenSource(EndRunTimeout);
+        await run.EndAsync(timeout.Token);
     }
 
     private async Task RunOnceAsync(CancellationToken leading, CancellationToken stop)
     {
         PageRun run = await _log.BeginRunAsync(leading);
-        if (await MakeFilesAsync(run, options.Databases, leading) is not { } isWhole)
+        if (await MakeFilesAsync(run, options.Databases, leading) is not { } hasUnreplicatedFile)
         {
             return;
         }
@@ -337,7 +342,7 @@ internal sealed class ProgramHost(
         await using SupervisedProgram program = await SupervisedProgram.StartAsync(
             options,
             run,
-            isWhole,
+            hasUnreplicatedFile,
             pages,
             Findings,
             files.ObserverOf,
@@ -349,27 +354,27 @@ internal sealed class ProgramHost(
         {
             Task watching = WatchLeaderAsync(moved);
             int? exitCode = await program.RunAsync(leading, moved.Token);
-            string why =
-                leading.IsCancellationRequested ? "This machine doesn't lead any more."
-                : stop.IsCancellationRequested ? "This machine stops."
-                : moved.IsCancellationRequested ? "Another machine leads."
-                : "It's started again.";
+            string reason =
+                leading.IsCancellationRequested ? "This machine is no longer the leader."
+                : stop.IsCancellationRequested ? "This node is shutting down."
+                : moved.IsCancellationRequested ? "Leadership has moved to another machine."
+                : "The application will be restarted.";
             ExitCode = exitCode ?? ExitCode;
             await moved.CancelAsync();
             await watching;
             if (exitCode is { } code)
             {
-                Log.Ended(logger, code, why);
+                Log.Ended(logger, code, reason);
             }
             else
             {
-                Log.Lost(logger, why);
+                Log.Lost(logger, reason);
             }
 
-            // The new leader is waiting for this entry. Without a majority there is no such leader, so don't try for
-            // long.
-            using var patience = new CancellationTokenSource(EndRunTimeout);
-            await run.EndAsync(patience.Token);
+            // The new leader is waiting for the entry that ends this run. Without a quorum there is no new leader, so
+            // use a short timeout.
+            using var timeout = new CancellationTokenSource(EndRunTimeout);
+            await run.EndAsync(timeout.Token);
         }
         finally
         {

@@ -3,11 +3,11 @@ using Graft.Network;
 
 namespace Graft.Programs;
 
-/// <summary>Asks the machines that are to run the program about their database files.</summary>
+/// <summary>Queries the machines that can run the application about their database files.</summary>
 /// <param name="node">This node.</param>
-/// <param name="pages">The group of the pages.</param>
-/// <param name="self">Where others reach it.</param>
-/// <param name="listed">The addresses that were typed, this node's among them.</param>
+/// <param name="pages">The page group.</param>
+/// <param name="self">This node's advertised address.</param>
+/// <param name="listed">The addresses passed to <c>-c</c>, including this node's.</param>
 internal sealed class ProgramMachines(
     GraftNode node,
     GraftGroup pages,
@@ -20,9 +20,10 @@ internal sealed class ProgramMachines(
     /// <summary>Collects the machines' reports, in the order of <c>-c</c>.</summary>
     /// <param name="own">The report of this machine.</param>
     /// <param name="isFirstStart">
-    /// True for the machines of <c>-c</c>, which may not have joined yet. False for the current members.
+    /// True to report on the machines listed in <c>-c</c>, which may not have joined yet. False to report on the
+    /// current members.
     /// </param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     internal async Task<MachineFiles[]> AskAsync(NodeVitals own, bool isFirstStart, CancellationToken cancellation)
     {
         IReadOnlyList<MemberReport> reports = await node.AskMembersAsync(
@@ -45,13 +46,14 @@ internal sealed class ProgramMachines(
             return
             [
                 .. order.Select(address =>
-                    members.Where(member => member.Address == address).MaxBy(static member => member.HasAnswered)
+                    members.Where(member => member.Address == address).MaxBy(static member => member.HasResponded)
                     ?? new MachineFiles(address, default, null)
                 ),
             ];
         }
 
-        // A node of graft start has no files of the program. A node that is still starting may look like one.
+        // Exclude nodes started with graft start, which have no application files. Keep members of the page group,
+        // because a graft run node that is still starting may report no application either.
         return
         [
             .. members

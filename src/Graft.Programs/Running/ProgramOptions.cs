@@ -5,7 +5,7 @@ namespace Graft.Programs;
 /// <summary>The options of the application that a cluster runs.</summary>
 internal sealed record ProgramOptions
 {
-    /// <summary>The executable and its arguments.</summary>
+    /// <summary>The executable, followed by the arguments.</summary>
     internal required IReadOnlyList<string> Command { get; init; }
 
     /// <summary>The application's SQLite files.</summary>
@@ -26,6 +26,6 @@ internal sealed record ProgramOptions
     /// <summary>The node's data directory.</summary>
     internal required string Home { get; init; }
 
-    /// <summary>How long the application may take to exit after it is asked to stop.</summary>
+    /// <summary>How long the application may take to exit after a stop request.</summary>
     internal TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
 }

@@ -7,21 +7,22 @@ using Microsoft.Win32.SafeHandles;
 namespace Graft.Programs;
 
 /// <summary>
-/// Records which contents of this machine's database file were replicated, so that a later start can tell an outdated
-/// file, which may be replaced, from one that was changed without Graft.
+/// Records which contents of this machine's database file were replicated, so that a later start can distinguish an
+/// outdated file, which may be replaced, from one that was modified outside of Graft.
 /// </summary>
 /// <remarks>
-/// The record has 32 bytes: the <see cref="ContentDigest"/> after the last commit, the digest before it (a crash can
-/// keep the program from completing a commit that the majority has), and the boot ID while a run is under way. It is
-/// rewritten for each commit, without fsync. A record that is missing or outdated causes a needless copy at worst.
+/// The record has 32 bytes: the <see cref="ContentDigest"/> after the last commit, the digest before that commit (a
+/// crash can keep the application from completing a commit that a quorum has stored), and the boot ID while a run is in
+/// progress. Each commit rewrites the record, without fsync. At worst, a missing or outdated record causes an
+/// unnecessary copy to be kept.
 /// </remarks>
-/// <param name="recordPath">The record, in the node's data directory.</param>
+/// <param name="recordPath">The path of the record, in the node's data directory.</param>
 /// <param name="boot">The current boot.</param>
 internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : ICommitObserver, IDisposable
 {
     private const int RecordBytes = 32;
 
-    // How much later than the record the database can have been written, as far as a disk tells after a power failure.
+    // After a power failure, the database's change time on disk can be this much later than the record's.
     private static readonly TimeSpan WriteBackDelay = TimeSpan.FromSeconds(30);
 
     private readonly List<ulong> _hashes = [];
@@ -86,13 +87,16 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // The majority has the commit, so it must not fail. Without the record the file will be kept.
+            // A quorum has stored the commit, so we must not fail here. Without an up-to-date record, the next start
+            // keeps the file.
         }
     }
 
     public void Discard() => _pending.Clear();
 
-    /// <summary>Starts a run with a database that the cluster doesn't have. Its first commit has all pages.</summary>
+    /// <summary>
+    /// Starts a run with a database that the cluster doesn't have. The first commit contains all pages.
+    /// </summary>
     internal void BeginEmpty()
     {
         Dispose();
@@ -111,32 +115,33 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
         return _current;
     }
 
-    /// <summary>Replaces the record of the last run with that of the run that has begun.</summary>
+    /// <summary>Replaces the previous run's record with the current run's.</summary>
     internal void Save() => Write(boot.Id);
 
-    /// <summary>Ends the run, after all its processes have exited.</summary>
+    /// <summary>Ends the run. Call this after all of the run's processes have exited.</summary>
     internal void End(string path)
     {
         try
         {
             if (_record is not null)
             {
-                // From now on, a file in the previous state is one whose last commit somebody has undone.
+                // If the file contains the last commit, stop accepting the previous digest. From now on, a match would
+                // mean that the commit was undone outside of Graft.
                 _previous = HasLastCommit(path) ? _current : _previous;
                 Write(Guid.Empty);
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // The record stays as after a crash.
+            // The record is left in the same state as after a crash.
         }
 
         BeginEmpty();
     }
 
-    /// <summary>Whether the file contains nothing but what the last run on this machine replicated.</summary>
+    /// <summary>Whether the file contains only data that the last run on this machine replicated.</summary>
     /// <param name="path">The main file.</param>
-    /// <param name="digest">Its <see cref="ContentDigest"/>.</param>
+    /// <param name="digest">The file's <see cref="ContentDigest"/>.</param>
     internal bool Covers(string path, ulong? digest)
     {
         if (!HasRecord || File.ReadAllBytes(recordPath) is not { Length: RecordBytes } record)
@@ -149,8 +154,8 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
             || IsLeftByPowerFailure(path, new Guid(record.AsSpan(16)));
     }
 
-    // Neither the database nor the record is flushed, so after a power failure they needn't match. But if the system
-    // went down during a run, and nothing has touched the files since, only that run has written them.
+    // Neither the database nor the record is fsynced, so they may not match after a power failure. But if the system
+    // went down during a run and nothing has touched the files since, all of their contents come from that run.
     private bool IsLeftByPowerFailure(string path, Guid bootOfRun)
     {
         if (bootOfRun == Guid.Empty || boot.Id == Guid.Empty || bootOfRun == boot.Id)
@@ -195,7 +200,7 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
             return;
         }
 
-        // The boot ID has to survive a power failure.
+        // Fsync the first write of a run, because the boot ID must survive a power failure.
         Directory.CreateDirectory(Path.GetDirectoryName(recordPath)!);
         _record = File.OpenHandle(recordPath, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
         RandomAccess.Write(_record, record, 0);

@@ -9,17 +9,18 @@ using SupervisorLogLevel = Graft.Supervisor.LogLevel;
 
 namespace Graft.Programs;
 
-/// <summary>One run of the application on this machine, with its supervisor.</summary>
+/// <summary>One run of the application on this machine, including the supervisor process.</summary>
 internal sealed class SupervisedProgram : IAsyncDisposable
 {
-    // Allows for clock drift between machines, as Raft leases do.
+    // The lease duration as a fraction of the election timeout. Allows for clock drift between machines, as Raft leases
+    // do.
     private const double LeaseShare = 0.8;
 
     // The number of renewals per lease period.
     private const int RenewalsPerLease = 6;
 
-    // Unless it hangs, the supervisor kills the application within this time after the lease expires. Another machine
-    // may start the application a fifth of an election timeout after the expiry.
+    // A responsive supervisor kills the application within this time after the lease expires. Another machine may start
+    // the application a fifth of an election timeout after the expiry.
     private static readonly TimeSpan EndMax = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(20);
@@ -50,21 +51,23 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     /// <summary>Called as soon as clients must no longer reach the application.</summary>
     internal Action? Over { get; set; }
 
-    private SupervisorLink Link => _link ?? throw new InvalidOperationException("The supervisor isn't connected.");
+    private SupervisorLink Link => _link ?? throw new InvalidOperationException("The supervisor is not connected.");
 
-    /// <summary>Starts the supervisor, which starts the program once the first lease is there.</summary>
-    /// <param name="options">The program.</param>
-    /// <param name="run">The run, begun on this node.</param>
-    /// <param name="isWhole">Whether the log lacks a file that the program begins with.</param>
-    /// <param name="group">The group of the pages, which this node leads.</param>
-    /// <param name="findings">Takes what people should know.</param>
+    /// <summary>Starts the supervisor, which starts the application after receiving the first lease.</summary>
+    /// <param name="options">The application's options.</param>
+    /// <param name="run">The run, which this node has begun.</param>
+    /// <param name="hasUnreplicatedFile">
+    /// Whether the application starts with an existing file that the log doesn't have yet.
+    /// </param>
+    /// <param name="group">The page group, which this node leads.</param>
+    /// <param name="findings">Collects warnings about the application's files for the operator.</param>
     /// <param name="observerOf">Returns the observer for the commits of the database with this name.</param>
-    /// <param name="logger">The node's.</param>
-    /// <exception cref="IOException">It can't be started.</exception>
+    /// <param name="logger">The node's logger.</param>
+    /// <exception cref="IOException">The supervisor could not be started.</exception>
     internal static async Task<SupervisedProgram> StartAsync(
         ProgramOptions options,
         PageRun run,
-        bool isWhole,
+        bool hasUnreplicatedFile,
         GraftGroup group,
         FileWarnings findings,
         Func<string, ICommitObserver> observerOf,
@@ -74,7 +77,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         var program = new SupervisedProgram(options, run, group, findings, logger) { ObserverOf = observerOf };
         try
         {
-            await program.ConnectAsync(isWhole);
+            await program.ConnectAsync(hasUnreplicatedFile);
             return program;
         }
         catch
@@ -84,10 +87,10 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         }
     }
 
-    /// <summary>Serves the application until all of its processes have exited.</summary>
-    /// <param name="leading">Cancelled when this node loses leadership, which kills all of the processes.</param>
+    /// <summary>Serves the application until all processes of the run have exited.</summary>
+    /// <param name="leading">Canceled when this node loses leadership, which kills all of the processes.</param>
     /// <param name="stop">Asks the application to exit.</param>
-    /// <returns>The application's exit code, or null if the supervisor died before reporting it.</returns>
+    /// <returns>The application's exit code, or null if the supervisor died without reporting one.</returns>
     /// <exception cref="IOException">
     /// A process could not be killed, or the supervisor sent an invalid message.
     /// </exception>
@@ -103,8 +106,8 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         }
         finally
         {
-            // Clients must not reach an application without a supervisor: its writes fail, and it may conclude that its
-            // data is lost.
+            // Clients must not reach an application without a supervisor: writes fail, and the application may conclude
+            // that the data is lost.
             Over?.Invoke();
             await _ended.CancelAsync();
             if (exitCode is not null)
@@ -120,7 +123,8 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     }
 
     /// <summary>
-    /// Hands a <c>graft exec</c> connection to the supervisor, which runs its command alongside the application.
+    /// Passes a <c>graft exec</c> connection to the supervisor, which runs the requested command alongside the
+    /// application.
     /// </summary>
     internal void Execute(Socket caller) => Link.Execute(caller);
 
@@ -137,13 +141,13 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         return default;
     }
 
-    private async Task ConnectAsync(bool isWhole)
+    private async Task ConnectAsync(bool hasUnreplicatedFile)
     {
         // Use a short path, because a Unix socket path is limited to 107 characters (unix(7)).
-        DirectoryInfo folder = Directory.CreateTempSubdirectory("graft-");
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-");
         try
         {
-            string path = Path.Join(folder.FullName, "node");
+            string path = Path.Join(directory.FullName, "node");
             using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             listener.Bind(new UnixDomainSocketEndPoint(path));
             listener.Listen();
@@ -156,116 +160,122 @@ internal sealed class SupervisedProgram : IAsyncDisposable
                 $"{_run.Number}",
                 "--home",
                 _options.Home,
-                .. isWhole ? (string[])["--whole"] : [],
+                .. hasUnreplicatedFile ? (string[])["--whole"] : [],
                 .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]),
                 "--",
                 .. _options.Command,
             ];
             var start = new ProcessStartInfo(_options.Supervisor[0], arguments) { UseShellExecute = false };
-            _process = Process.Start(start) ?? throw new IOException("The supervisor wasn't started.");
-            using var patience = new CancellationTokenSource(ConnectMax);
-            Task exited = _process.WaitForExitAsync(patience.Token);
-            Task<Socket> accepted = listener.AcceptAsync(patience.Token).AsTask();
+            _process = Process.Start(start) ?? throw new IOException("The supervisor process could not be started.");
+            using var timeout = new CancellationTokenSource(ConnectMax);
+            Task exited = _process.WaitForExitAsync(timeout.Token);
+            Task<Socket> accepted = listener.AcceptAsync(timeout.Token).AsTask();
             if (await Task.WhenAny(accepted, exited) != accepted)
             {
-                throw new IOException("The supervisor of the program ended at its start. It has said why.");
+                throw new IOException(
+                    "The application's supervisor exited during startup. See its output on stderr for the reason."
+                );
             }
 
             _link = new SupervisorLink(await accepted);
         }
-        catch (OperationCanceledException late)
+        catch (OperationCanceledException exception)
         {
             throw new IOException(
-                $"The supervisor of the program didn't answer within {ConnectMax.TotalSeconds} s.",
-                late
+                $"The application's supervisor did not connect within {ConnectMax.TotalSeconds} s.",
+                exception
             );
         }
         finally
         {
-            folder.Delete(recursive: true);
+            directory.Delete(recursive: true);
         }
     }
 
     private async Task<int?> ServeAsync()
     {
-        CommitQueue[] lanes = [];
+        CommitQueue[] queues = [];
         Task<bool>[] running = [];
         int? exitCode = null;
         try
         {
-            while (await Link.ReceiveAsync() is { } news)
+            while (await Link.ReceiveAsync() is { } message)
             {
-                switch (news.Kind)
+                switch (message.Kind)
                 {
                     case SupervisorMessage.Hello:
-                        lanes = [.. ReadPageSizes(news.Body.Span).Select(NewLane)];
-                        running = [.. lanes.Select(lane => lane.RunAsync())];
+                        queues = [.. ReadPageSizes(message.Body.Span).Select(CreateQueue)];
+                        running = [.. queues.Select(queue => queue.RunAsync())];
                         break;
                     case SupervisorMessage.Pages or SupervisorMessage.Dropped:
                         ValueTask taken;
                         using (InlineWork.GatherInEvent())
                         {
-                            taken = lanes[news.Header.Database].AddAsync(news);
+                            taken = queues[message.Header.Database].AddAsync(message);
                         }
 
                         await taken;
                         continue;
                     case SupervisorMessage.Ended:
-                        exitCode = (int)news.Header.Number;
+                        exitCode = (int)message.Header.Number;
                         break;
                     case SupervisorMessage.Log:
-                        Microsoft.Extensions.Logging.LogLevel level = LevelOf((SupervisorLogLevel)news.Header.Number);
-                        string line = news.Text;
+                        Microsoft.Extensions.Logging.LogLevel level = LevelOf(
+                            (SupervisorLogLevel)message.Header.Number
+                        );
+                        string line = message.Text;
                         Log.Supervisor(_logger, level, line);
                         break;
                     case SupervisorMessage.Found:
-                        _findings.Add((int)news.Header.Number, news.Text);
+                        _findings.Add((int)message.Header.Number, message.Text);
                         break;
                 }
 
-                news.Dispose();
+                message.Dispose();
             }
         }
         finally
         {
-            Array.ForEach(lanes, static lane => lane.End());
+            Array.ForEach(queues, static queue => queue.End());
             await Task.WhenAll(running);
         }
 
         return exitCode;
     }
 
-    private CommitQueue NewLane(int pageSize, int place) =>
-        new(_run, _options.Databases[place].Name, pageSize, Link, ObserverOf(_options.Databases[place].Name))
+    private CommitQueue CreateQueue(int pageSize, int index) =>
+        new(_run, _options.Databases[index].Name, pageSize, Link, ObserverOf(_options.Databases[index].Name))
         {
-            Refused = why => Log.Refused(_logger, why),
+            Refused = reason => Log.Refused(_logger, reason),
         };
 
-    // Layout: version, process id, database count; then per database its page size, page count and length-prefixed
-    // path.
-    private static List<int> ReadPageSizes(ReadOnlySpan<byte> hello)
+    // Layout of the handshake message: version, process id, database count; then, for each database, the page size,
+    // page count and length-prefixed path.
+    private static List<int> ReadPageSizes(ReadOnlySpan<byte> handshake)
     {
         const int Version = 1;
-        int version = BinaryPrimitives.ReadInt32LittleEndian(hello);
+        int version = BinaryPrimitives.ReadInt32LittleEndian(handshake);
         if (version != Version)
         {
-            throw new IOException($"The supervisor speaks version {version} of its protocol, and the node {Version}.");
+            throw new IOException(
+                $"The supervisor uses protocol version {version}, but this node requires version {Version}."
+            );
         }
 
         var sizes = new List<int>();
         int at = 12;
-        for (int left = BinaryPrimitives.ReadInt32LittleEndian(hello[8..]); left > 0; left--)
+        for (int left = BinaryPrimitives.ReadInt32LittleEndian(handshake[8..]); left > 0; left--)
         {
-            sizes.Add(BinaryPrimitives.ReadInt32LittleEndian(hello[at..]));
-            at += 12 + BinaryPrimitives.ReadInt32LittleEndian(hello[(at + 8)..]);
+            sizes.Add(BinaryPrimitives.ReadInt32LittleEndian(handshake[at..]));
+            at += 12 + BinaryPrimitives.ReadInt32LittleEndian(handshake[(at + 8)..]);
         }
 
         return sizes;
     }
 
-    // No other leader can be elected within an election timeout after a majority has responded. By then the supervisor
-    // has killed the application, by its own clock. A leader elected in another way waits explicitly
-    // (ProgramHost.EndLastRunAsync).
+    // No other leader can be elected within an election timeout after a quorum has responded. By then the lease has
+    // expired on the supervisor's clock, and the supervisor has killed the application. A leader elected in another way
+    // waits explicitly (ProgramHost.EndLastRunAsync).
     private async Task KeepLeaseAsync()
     {
         bool hasMajority = true;
@@ -274,9 +284,9 @@ internal sealed class SupervisedProgram : IAsyncDisposable
             try
             {
                 TimeSpan lease = await FindLeaseAsync();
-                long asked = Stopwatch.GetTimestamp();
+                long requestedAt = Stopwatch.GetTimestamp();
                 await _group.WaitAsync(ReadConsistency.Linearizable, lease / 2, _ended.Token);
-                long until = asked + (long)(lease.TotalSeconds * Stopwatch.Frequency);
+                long until = requestedAt + (long)(lease.TotalSeconds * Stopwatch.Frequency);
                 Link.Extend(until);
                 Volatile.Write(ref _leasedUntil, until);
                 if (!hasMajority)
@@ -305,7 +315,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     }
 
     // A fallback for a hung supervisor, which is killed here along with the application. Normally the supervisor
-    // enforces the lease by its own clock.
+    // enforces the lease itself.
     private async Task EndWithLeaseAsync()
     {
         while (!_ended.IsCancellationRequested)
@@ -322,9 +332,9 @@ internal sealed class SupervisedProgram : IAsyncDisposable
             {
                 await Task.Run(() => Supervisor.LastRun.End(_options.Home), CancellationToken.None);
             }
-            catch (IOException trouble)
+            catch (IOException exception)
             {
-                Log.Warns(_logger, trouble.Message);
+                Log.Warns(_logger, exception.Message);
             }
 
             return;

@@ -64,11 +64,11 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
                 case "permissions" when member.Value.ValueKind == JsonValueKind.Array:
                     rights = member
                         .Value.EnumerateArray()
-                        .Aggregate(AccountRights.None, static (so, each) => With(so, each));
+                        .Aggregate(AccountRights.None, static (granted, each) => With(granted, each));
                     break;
                 default:
                     throw new RequestRefusedException(
-                        $"{member.Name} isn't known so; there are name, password and permissions, which is an array"
+                        $"unknown or invalid field '{member.Name}'; expected name, password or permissions (an array)"
                     );
             }
         }
@@ -82,13 +82,13 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
         )
         {
             throw new RequestRefusedException(
-                $"a name has 1 to {Account.NameBytesMax} bytes, no colon and no line break"
+                $"name must be 1 to {Account.NameBytesMax} bytes long and must not contain colons or control characters"
             );
         }
 
         if (password is { Length: < PasswordLengthMin })
         {
-            throw new RequestRefusedException($"a password has at least {PasswordLengthMin} characters");
+            throw new RequestRefusedException($"password must be at least {PasswordLengthMin} characters long");
         }
 
         Verifier? verifier = password is null ? null : Verifier.OfPassword(password);
@@ -106,7 +106,7 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
         return ChangeAsync(exchange, list =>
             list.Accounts.ContainsKey(name)
                 ? new AccountChange.Remove(list.Revision, name)
-                : throw NotFound($"there is no user {name}")
+                : throw NotFound($"user '{name}' not found")
         );
     }
 
@@ -134,7 +134,8 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
     }
 
     /// <summary>
-    /// Creates a token and returns it, this one time only: <c>{"user":"app","note":"web server","lifetime":"720h"}</c>.
+    /// Creates a token: <c>{"user":"app","note":"web server","lifetime":"720h"}</c>. The token is returned only in this
+    /// response.
     /// </summary>
     internal async Task AddTokenAsync(RequestContext exchange)
     {
@@ -153,14 +154,18 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
                     string text = TextOf(member);
                     lifetime =
                         text == "never" ? null
-                        : GoDuration.TryParse(text, out TimeSpan some)
-                        && some > TimeSpan.Zero
-                        && some < TimeSpan.FromDays(36500)
-                            ? some
-                        : throw new RequestRefusedException("lifetime is a duration such as 720h, or never");
+                        : GoDuration.TryParse(text, out TimeSpan duration)
+                        && duration > TimeSpan.Zero
+                        && duration < TimeSpan.FromDays(36500)
+                            ? duration
+                        : throw new RequestRefusedException(
+                            "lifetime must be a positive duration of less than 100 years, such as 720h, or 'never'"
+                        );
                     break;
                 default:
-                    throw new RequestRefusedException($"{member.Name} isn't known; there are user, note and lifetime");
+                    throw new RequestRefusedException(
+                        $"unknown field '{member.Name}'; expected user, note or lifetime"
+                    );
             }
         }
 
@@ -171,7 +176,7 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
             list =>
                 user is not null && list.Accounts.ContainsKey(user)
                     ? new AccountChange.AddToken(list.Revision, new AccountToken(id, user, note, expires, verifier))
-                    : throw NotFound($"there is no user {user}"),
+                    : throw NotFound($"user '{user}' not found"),
             new JsonObject
             {
                 ["id"] = id,
@@ -187,19 +192,19 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
         return ChangeAsync(exchange, list =>
             list.Tokens.ContainsKey(id)
                 ? new AccountChange.RevokeToken(list.Revision, id)
-                : throw NotFound($"there is no token {id}")
+                : throw NotFound($"token '{id}' not found")
         );
     }
 
     private ValueTask<AccountList> ReadAsync(RequestContext exchange) =>
         database.AccountsAsync(exchange.Timeout, exchange.Aborted);
 
-    // A change applies only to the account list revision it was built from. After a concurrent change, reread the list
-    // and retry.
+    // A change is valid only for the revision of the account list that was read beforehand. After a concurrent change,
+    // reread the list and retry.
     private async Task ChangeAsync(
         RequestContext exchange,
-        Func<AccountList, AccountChange> make,
-        JsonObject? answer = null
+        Func<AccountList, AccountChange> createChange,
+        JsonObject? response = null
     )
     {
         if (cluster.Options.SecretFile is null)
@@ -210,7 +215,7 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
         for (int attempt = 1; ; attempt++)
         {
             AccountList list = await ReadAsync(exchange);
-            ReadOnlyMemory<byte> command = SqlWire.Encode(make(list));
+            ReadOnlyMemory<byte> command = SqlWire.Encode(createChange(list));
             command = database.Machine?.WithSender(command, exchange.Caller.Sender) ?? command;
             WriteResult written = await cluster.Group.WriteAsync(
                 command,
@@ -219,9 +224,9 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
             );
             if (SqlWire.DecodeAnswer(written.Answer).Refusal is not { } refusal)
             {
-                answer ??= [];
-                answer["index"] = written.Index.Value;
-                await RespondAsync(exchange, answer);
+                response ??= [];
+                response["index"] = written.Index.Value;
+                await RespondAsync(exchange, response);
                 return;
             }
 
@@ -239,28 +244,28 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
 
     private static async Task<JsonElement> ReadBodyAsync(RequestContext exchange) =>
         JsonTree.ReadObject(await exchange.ReadBodyAsync())
-        ?? throw new RequestRefusedException("the body is no object of JSON");
+        ?? throw new RequestRefusedException("the request body must be a JSON object");
 
     private static string RequireParameter(RequestContext exchange, string parameter) =>
         exchange.Parameters.Find(parameter) is { Length: > 0 } value
             ? value
-            : throw new RequestRefusedException($"say which one: ?{parameter}=…");
+            : throw new RequestRefusedException($"missing required query parameter '{parameter}'");
 
-    private static RequestRefusedException NotFound(string what) => new(StatusCodes.Status404NotFound, what);
+    private static RequestRefusedException NotFound(string message) => new(StatusCodes.Status404NotFound, message);
 
     private static AccountRights With(AccountRights rights, JsonElement permission) =>
         (permission.ValueKind == JsonValueKind.String ? rights.Change(permission.GetString()!, isGranted: true) : null)
         ?? throw new RequestRefusedException(
-            $"there is no permission {permission}; there are admin, read, write, read:TABLE, write:TABLE"
+            $"unknown permission '{permission}'; expected admin, read, write, read:TABLE or write:TABLE"
         );
 
     private static string TextOf(JsonProperty member) =>
         member.Value.ValueKind == JsonValueKind.String
             ? member.Value.GetString()!
-            : throw new RequestRefusedException($"{member.Name} is a string");
+            : throw new RequestRefusedException($"{member.Name} must be a string");
 
     private static string? TextOf(DateTimeOffset? time) => time?.ToString("O", CultureInfo.InvariantCulture);
 
-    private static Task RespondAsync(RequestContext exchange, JsonNode answer) =>
-        exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+    private static Task RespondAsync(RequestContext exchange, JsonNode response) =>
+        exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
 }

@@ -86,8 +86,8 @@ internal sealed class AdministrationApi(
                 throw new RequestRefusedException(StatusCodes.Status500InternalServerError, $"stepdown: {result}");
             }
         }
-        catch (RejectedException refused)
-            when (refused.Reason
+        catch (RejectedException exception)
+            when (exception.Reason
                     is not (
                         RejectReason.NoLeader
                         or RejectReason.NoQuorum
@@ -96,13 +96,17 @@ internal sealed class AdministrationApi(
                     )
             )
         {
-            throw new RequestRefusedException(StatusCodes.Status500InternalServerError, $"stepdown: {refused.Message}");
+            throw new RequestRefusedException(
+                StatusCodes.Status500InternalServerError,
+                $"stepdown: {exception.Message}"
+            );
         }
     }
 
     /// <summary>Reports readiness, one check per line, up to the first failing check.</summary>
     /// <remarks>
-    /// Needs no authentication, so it reveals no names or disk error messages. <c>/status</c> has those.
+    /// This endpoint needs no authentication, so the response omits names and disk error messages. <c>/status</c>
+    /// reports those.
     /// </remarks>
     internal async Task ReadyAsync(RequestContext exchange)
     {
@@ -114,30 +118,31 @@ internal sealed class AdministrationApi(
 
         List<string> lines = ["[+]node ok"];
         GroupStatus status = await cluster.Group.StatusAsync();
-        string? wrong =
+        string? failedCheck =
             status.Leader is null ? "[+]leader does not exist"
             : cluster.Group.InTouch.IsCancellationRequested
-                ? "[+]leader not contactable: it hasn't been heard for an election timeout"
+                ? "[+]leader not contactable: no contact within the election timeout"
             : null;
-        lines.Add(wrong ?? "[+]leader ok");
-        if (wrong is null)
+        lines.Add(failedCheck ?? "[+]leader ok");
+        if (failedCheck is null)
         {
-            wrong = status.IsReady && !await logins.IsCatchingUpAsync(exchange.Aborted) ? null : "[+]store not ready";
-            lines.Add(wrong ?? "[+]store ok");
+            failedCheck =
+                status.IsReady && !await logins.IsCatchingUpAsync(exchange.Aborted) ? null : "[+]store not ready";
+            lines.Add(failedCheck ?? "[+]store ok");
         }
 
-        if (wrong is null)
+        if (failedCheck is null)
         {
             lines.Add("[+]db ok");
             if (exchange.Parameters.Has("sync"))
             {
-                wrong = await SyncAsync(exchange);
-                lines.Add(wrong ?? "[+]sync ok");
+                failedCheck = await SyncAsync(exchange);
+                lines.Add(failedCheck ?? "[+]sync ok");
             }
         }
 
         await exchange.RespondAsync(
-            wrong is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+            failedCheck is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
             string.Join('\n', lines)
         );
     }
@@ -151,7 +156,7 @@ internal sealed class AdministrationApi(
         NodeStatus status = await cluster.Node.StatusAsync();
         await exchange.RespondAsync(
             status.Failure is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            status.Failure is null ? "ok" : "this node can't go on, and has to be restarted; its log says why"
+            status.Failure is null ? "ok" : "this node has failed and must be restarted; see its log for the cause"
         );
     }
 
@@ -171,7 +176,7 @@ internal sealed class AdministrationApi(
                 exchange.Aborted
             );
         }
-        catch (MembershipRefusedException refused) when (refused.Refusal == MembershipRefusal.NotMember)
+        catch (MembershipRefusedException exception) when (exception.Refusal == MembershipRefusal.NotMember)
         {
             // Report an error, or a user who mistypes an id would believe the node was removed.
             throw new RequestRefusedException(NoSuchNode);
@@ -228,7 +233,7 @@ internal sealed class AdministrationApi(
             && (!GoDuration.TryParse(text, out lifetime) || lifetime <= TimeSpan.Zero || lifetime > LifetimeMax)
         )
         {
-            throw new RequestRefusedException("lifetime is a duration above zero, of at most a year (8760h)");
+            throw new RequestRefusedException("lifetime must be a positive duration of at most one year (8760h)");
         }
 
         ulong session = await cluster.Group.OpenSessionAsync(lifetime);
@@ -243,7 +248,10 @@ internal sealed class AdministrationApi(
         );
     }
 
-    /// <summary>Resolves a write whose outcome is unknown. The query itself makes the outcome final.</summary>
+    /// <summary>
+    /// Resolves a write whose outcome is unknown. The lookup makes the outcome final: a write that is reported as
+    /// rejected can't be applied later.
+    /// </summary>
     internal async Task OutcomeAsync(RequestContext exchange)
     {
         WriteId write = ReadWrite(exchange.Parameters);
@@ -255,7 +263,7 @@ internal sealed class AdministrationApi(
             outcome["index"] = result.Index.Value;
             if (FindFailure(result.Answer) is { } failure)
             {
-                outcome["message"] = $"it was carried out, and has failed: {failure.Message}";
+                outcome["message"] = $"the write was executed, but failed: {failure.Message}";
             }
         }
         catch (UnknownOutcomeException unknown)
@@ -287,8 +295,8 @@ internal sealed class AdministrationApi(
 
     internal Task QueueAsync(RequestContext exchange) => RespondAsync(exchange, _report.OfQueue());
 
-    private static Task RespondAsync(RequestContext exchange, JsonNode answer) =>
-        exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+    private static Task RespondAsync(RequestContext exchange, JsonNode body) =>
+        exchange.RespondJsonAsync(json => JsonTree.Write(json, body));
 
     private async Task<string?> SyncAsync(RequestContext exchange)
     {
@@ -309,7 +317,7 @@ internal sealed class AdministrationApi(
     {
         string? id = JsonTree.ReadOnlyText(body, "id");
         return id is null
-            ? throw new RequestRefusedException("the body is {\"id\":\"<a node's id or address>\"}")
+            ? throw new RequestRefusedException("the request body must be {\"id\":\"<node ID or address>\"}")
             : cluster.Parse(await cluster.Group.StatusAsync(), id)
                 ?? throw new RequestRefusedException(
                     prefix.Length > 0 ? StatusCodes.Status500InternalServerError : StatusCodes.Status400BadRequest,
@@ -319,8 +327,9 @@ internal sealed class AdministrationApi(
 
     private static WriteId ReadWrite(QueryParameters parameters)
     {
-        const string Wanted =
-            "say entry=<term>.<index>, session=<id>&sequence=<number>, or both, as X-Graft-Write has them";
+        const string Usage =
+            "specify entry=<term>.<index>, session=<id>&sequence=<number>, or both, as returned in the "
+            + "X-Graft-Write header";
         EntryId entry = default;
         if (parameters.Find("entry") is { } text)
         {
@@ -328,19 +337,19 @@ internal sealed class AdministrationApi(
             entry =
                 parts.Length == 2
                     ? EntryId.Of(ReadNumber(parts[0]), ReadNumber(parts[1]))
-                    : throw new RequestRefusedException(Wanted);
+                    : throw new RequestRefusedException(Usage);
         }
 
-        // Don't default a missing sequence number to zero: resolving a write that hasn't arrived yet prevents it from
-        // being applied.
+        // Don't default a missing sequence number to zero: resolving a write that hasn't arrived yet prevents that
+        // write from ever being applied.
         (string? session, string? sequence) = (parameters.Find("session"), parameters.Find("sequence"));
         return (session is null) == (sequence is null) && (entry != default || session is not null)
             ? new WriteId(entry, session is null ? 0 : ReadNumber(session), sequence is null ? 0 : ReadNumber(sequence))
-            : throw new RequestRefusedException(Wanted);
+            : throw new RequestRefusedException(Usage);
 
         static ulong ReadNumber(string text) =>
             ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
                 ? number
-                : throw new RequestRefusedException(Wanted);
+                : throw new RequestRefusedException(Usage);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class Alarms
     }
 
     /// <summary>
-    /// Returns the alarms after the given number, each with its own number. Alarms no longer retained are omitted.
+    /// Returns the alarms after the given number, together with their numbers. Alarms no longer retained are omitted.
     /// </summary>
     internal (long Number, GroupAlarm Alarm)[] After(long number)
     {

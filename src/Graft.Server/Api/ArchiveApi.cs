@@ -9,42 +9,42 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
 {
     internal async Task ShowAsync(RequestContext exchange)
     {
-        JsonObject answer = archive is null
+        JsonObject response = archive is null
             ? new JsonObject { ["place"] = null }
             : await DescribeAsync(archive, exchange);
-        await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+        await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 
-    private async Task<JsonObject> DescribeAsync(NodeArchive known, RequestContext exchange)
+    private async Task<JsonObject> DescribeAsync(NodeArchive nodeArchive, RequestContext exchange)
     {
-        ArchiveHealth health = known.Health;
-        var answer = new JsonObject
+        ArchiveHealth health = nodeArchive.Health;
+        var response = new JsonObject
         {
-            ["place"] = known.Location,
+            ["place"] = nodeArchive.Location,
             ["behind_seconds"] = (await FindDelayAsync(health, exchange))?.TotalSeconds,
             ["trouble"] = health.Trouble.Length > 0 ? health.Trouble : null,
             ["trouble_since"] = TextOf(health.Since),
-            ["retention_days"] = known.Retention.TotalDays,
+            ["retention_days"] = nodeArchive.Retention.TotalDays,
         };
         try
         {
-            Inventory found = await known
+            Inventory inventory = await nodeArchive
                 .GetInventoryAsync(exchange.Aborted)
                 .WaitAsync(exchange.Timeout, exchange.Aborted);
-            answer["bytes"] = found.Bytes;
-            answer["groups"] = new JsonArray([.. found.Histories.Select(DescribeGroup)]);
-            answer["damaged"] = new JsonArray([.. found.Damaged.Select(static each => (JsonNode)each.Message)]);
+            response["bytes"] = inventory.Bytes;
+            response["groups"] = new JsonArray([.. inventory.Histories.Select(DescribeGroup)]);
+            response["damaged"] = new JsonArray([.. inventory.Damaged.Select(static each => (JsonNode)each.Message)]);
         }
-        catch (ArchiveException unanswered)
+        catch (ArchiveException exception)
         {
-            answer["error"] = unanswered.Message;
+            response["error"] = exception.Message;
         }
         catch (TimeoutException)
         {
-            answer["error"] = $"{known.Location} hasn't been listed in time; a longer timeout may help";
+            response["error"] = $"timed out listing the archive at {nodeArchive.Location}; retry with a longer timeout";
         }
 
-        return answer;
+        return response;
     }
 
     // Only the leader knows how far the archive lags.

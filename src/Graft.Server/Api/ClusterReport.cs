@@ -5,14 +5,15 @@ using Graft.Network;
 namespace Graft.Server;
 
 /// <summary>
-/// Builds Graft's native cluster report for the console: <c>/api/v1/cluster</c> and its events. Never blocks: callers
-/// that want other members' reports must fetch them first.
+/// Builds Graft's native cluster report for the console: <c>/api/v1/cluster</c> and the <c>status</c> event. Never
+/// blocks: callers that want other members' reports must fetch them first.
 /// </summary>
 internal sealed class ClusterReport(ClusterView cluster)
 {
     /// <param name="status">This node's view of the group.</param>
     /// <param name="view">
-    /// The leader's view, if it was queried and responded. A follower has no link to the other followers.
+    /// The leader's view, or null if the leader wasn't queried or didn't respond. Needed because a follower has no link
+    /// to the other followers.
     /// </param>
     /// <param name="reports">The members' own reports, if they were queried.</param>
     internal JsonObject Of(GroupStatus status, MembersView? view, IReadOnlyList<MemberReport>? reports = null)
@@ -92,7 +93,7 @@ internal sealed class ClusterReport(ClusterView cluster)
         };
     }
 
-    /// <summary>Describes the effect of a membership change, or the reason it would be rejected.</summary>
+    /// <summary>Describes the effect of a membership change, or the reason why the change would be rejected.</summary>
     internal static JsonObject Of(MembersPlan plan)
     {
         var warnings = new JsonArray();
@@ -149,7 +150,7 @@ internal sealed class ClusterReport(ClusterView cluster)
         }
     }
 
-    // A lagging node may not have the other members' addresses in its own log yet.
+    // A lagging node may not have the other members' addresses in the local log yet, so look in the members' reports.
     private static string? AddressOf(NodeId node, IReadOnlyList<MemberReport> reports) =>
         reports
             .SelectMany(static report => report.Known?.Addresses ?? [])
@@ -186,7 +187,7 @@ internal sealed class ClusterReport(ClusterView cluster)
     private static string NameOf(Member member) =>
         member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
 
-    // The leader hears from all members. A follower knows only about itself and the peers it has a link to.
+    // The leader hears from all members. A follower knows only about itself and directly connected peers.
     private bool IsReachable(GroupStatus status, NodeId node) =>
         cluster.IsReachable(status, node) || Find(status, node) is { IsSilent: false };
 

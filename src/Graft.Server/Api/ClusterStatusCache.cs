@@ -1,7 +1,7 @@
 namespace Graft.Server;
 
 /// <summary>
-/// Caches the cluster status for event streams. All streams share it, so many streams cost little more than one.
+/// Caches the cluster status for event streams. All streams share the cache, so many streams cost little more than one.
 /// </summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="timeline">Signals events that invalidate the cached status.</param>
@@ -15,8 +15,8 @@ internal sealed class ClusterStatusCache(ClusterView cluster, Timeline timeline)
     private Task? _next;
     private long _at;
 
-    /// <summary>Returns the cached status, refreshing it if stale.</summary>
-    /// <returns>This node's group status, and its serialized form for the <c>status</c> event.</returns>
+    /// <summary>Returns the cached status, after refreshing a stale cache.</summary>
+    /// <returns>This node's group status, and the serialized data of the <c>status</c> event.</returns>
     internal Task<(GroupStatus Status, string Text)> GetAsync()
     {
         lock (_gate)

@@ -15,13 +15,13 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     // SQLITE_READONLY, as a primary result code: a write was attempted on a read-only connection.
     private const int ReadOnly = 8;
 
-    // SQLITE_TOOBIG, also used for a response that exceeds its size limit.
+    // SQLITE_TOOBIG, also used for a response that exceeds the size limit.
     private const int TooBig = 18;
 
     // Responses up to this size need no reservation from the memory budget.
     private const int SmallResponseBytes = 32 << 10;
 
-    // The response size limit unless the request raises it.
+    // The response size limit of a request that doesn't raise the limit with max_bytes.
     private const int DefaultResponseBytes = 16 << 20;
 
     // A loaded SQL script has far more statements than an ordinary request.
@@ -35,8 +35,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     /// <summary>The content type of an NDJSON response.</summary>
     internal const string Lines = "application/x-ndjson";
 
-    // The first statement of a dump, and its replacement while any member supports only the first SQL rules, which
-    // reject it. For a dump the two are equivalent.
+    // DumpHead is the first statement of a dump. Version 1 of the SQL rules rejects that statement, so LoadHead
+    // replaces it until every member supports a later version. For a dump the two are equivalent.
     private const string DumpHead = "PRAGMA foreign_keys=OFF;";
     private const string LoadHead = "PRAGMA defer_foreign_keys=ON;";
 
@@ -49,8 +49,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     // Placeholder statement for rendering the result of a long script: clients expect one result per SQL text.
     private static readonly SqlStatement[] Loaded = [new("a long text")];
 
-    // Queues expensive writes fairly by user and address. The leader does so too (ExpensiveWriteScheduler), but it sees all HTTP
-    // requests from one node as a single caller.
+    // Queues expensive writes fairly by user and address. The leader also queues them (ExpensiveWriteScheduler), but
+    // sees all HTTP requests from one node as a single caller.
     private readonly FairSemaphore<(string User, string Address)> _longWrites = new(1);
 
     internal async Task ExecuteAsync(RequestContext exchange)
@@ -93,8 +93,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             await StreamAsync(exchange, statements, choice);
         }
         else if (
-            await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, gone) =>
-                ReadAsync(exchange, query, consistency, timeout, gone)
+            await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, cancellation) =>
+                ReadAsync(exchange, query, consistency, timeout, cancellation)
             )
             is var (answer, applied)
         )
@@ -124,8 +124,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         {
             exchange.Demand(RequiredPermission.Reading);
             if (
-                await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, gone) =>
-                    ReadAsync(exchange, query, consistency, timeout, gone)
+                await RunQueryAsync(exchange, statements, choice, (query, consistency, timeout, cancellation) =>
+                    ReadAsync(exchange, query, consistency, timeout, cancellation)
                 )
                 is not var (answer, applied)
             )
@@ -149,7 +149,7 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     internal async Task LoadTextAsync(RequestContext exchange)
     {
         ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
-        ThrowIfNoText(body.Span[..Math.Min(body.Length, FileTypeSniffer.HeaderBytes)]);
+        ThrowIfNotText(body.Span[..Math.Min(body.Length, FileTypeSniffer.HeaderBytes)]);
         string text = SqlEncoding.Read(body, exchange.Request.ContentType, isLoaded: true);
         if (text.Length == 0)
         {
@@ -184,17 +184,17 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     {
         long budget = BudgetOf(exchange, LoadSteps);
         WriteOptions options = WriteOptionsOf(exchange);
-        ExpectShort(exchange.Request.ContentLength ?? 0);
+        ThrowIfTooLong(exchange.Request.ContentLength ?? 0);
         await CopyTextAsync(
             exchange.Request.BodyReader,
             file,
             keepsHead: database.SwitchesForeignKeys,
             exchange.Aborted
         );
-        ExpectShort(file.Length);
+        ThrowIfTooLong(file.Length);
         byte[] head = new byte[FileTypeSniffer.HeaderBytes];
         file.Position = 0;
-        ThrowIfNoText(
+        ThrowIfNotText(
             head.AsSpan(0, await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, exchange.Aborted))
         );
         await using FileStream? converted = await SqlEncoding.ConvertAsync(
@@ -223,23 +223,25 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         );
         await RespondToLoadAsync(exchange, written, Loaded);
 
-        static void ExpectShort(long bytes)
+        static void ThrowIfTooLong(long bytes)
         {
             if (bytes > TextBytesMax)
             {
                 throw new RequestRefusedException(
                     StatusCodes.Status413PayloadTooLarge,
-                    $"the text has {bytes} bytes, and {TextBytesMax} are run at most; as a database it may have more: sqlite3 new.db < dump.sql makes one to load here, and graft restore does both"
+                    $"the SQL script is {bytes} bytes, but the limit is {TextBytesMax}. Load it as a database file, "
+                        + "which can be larger: create one with sqlite3 new.db < dump.sql, or use graft restore, "
+                        + "which converts and loads the script"
                 );
             }
         }
     }
 
-    private static void ThrowIfNoText(ReadOnlySpan<byte> head)
+    private static void ThrowIfNotText(ReadOnlySpan<byte> head)
     {
-        if (FileTypeSniffer.Describe(head) is { } what)
+        if (FileTypeSniffer.Describe(head) is { } description)
         {
-            throw new RequestRefusedException($"this can't be loaded: it is {what}");
+            throw new RequestRefusedException($"can't load the file: it is {description}");
         }
     }
 
@@ -300,15 +302,15 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
 
     private async Task WaitForTurnAsync(RequestContext exchange)
     {
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted);
-        late.CancelAfter(exchange.Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted);
+        deadline.CancelAfter(exchange.Timeout);
         try
         {
-            await _longWrites.EnterAsync(exchange.Asker, late.Token);
+            await _longWrites.EnterAsync(exchange.Asker, deadline.Token);
         }
         catch (OperationCanceledException) when (!exchange.Aborted.IsCancellationRequested)
         {
-            throw new OverloadedException("other writes that take long are under way", QueuePause);
+            throw new OverloadedException("timed out waiting for other long-running writes to finish", QueuePause);
         }
     }
 
@@ -319,12 +321,17 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         exchange.Response.StatusCode = written.Answer.FirstFailure is null
             ? StatusCodes.Status200OK
             : StatusCodes.Status400BadRequest;
-        SqlWritten told = exchange.WantsLines ? written : written with { Answer = WithRowsAffected(written.Answer) };
-        return RespondToWriteAsync(exchange, told, statements, isAllOrNothing: true);
+        SqlWritten reported = exchange.WantsLines
+            ? written
+            : written with
+            {
+                Answer = WithRowsAffected(written.Answer),
+            };
+        return RespondToWriteAsync(exchange, reported, statements, isAllOrNothing: true);
     }
 
-    // A dump ends in COMMIT, which changes no rows. As in rqlite's HTTP API, its result reports the row count of the
-    // last statement that changed rows, just as it reports that statement's rowid.
+    // A dump ends in COMMIT, which changes no rows. As in rqlite's HTTP API, the result of that COMMIT reports the row
+    // count and the rowid of the last statement that changed rows.
     private static SqlAnswer WithRowsAffected(SqlAnswer answer)
     {
         IReadOnlyList<SqlResult> results = answer.Results;
@@ -366,13 +373,15 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         RequestContext exchange,
         IReadOnlyList<SqlStatement> statements,
         ReadChoice choice,
-        Func<SqlQuery, ReadConsistency, TimeSpan, CancellationToken, ValueTask<T>> ask
+        Func<SqlQuery, ReadConsistency, TimeSpan, CancellationToken, ValueTask<T>> runQuery
     )
         where T : class
     {
         if (statements.Any(static statement => statement.ExpectedRowCount is not null))
         {
-            throw new RequestRefusedException("a query can't expect a number of rows; send this to /db/request");
+            throw new RequestRefusedException(
+                "an expected row count isn't supported in a query; send the request to /db/request"
+            );
         }
 
         QueryParameters parameters = exchange.Parameters;
@@ -388,10 +397,10 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             User = exchange.Caller.AccountName,
             Asker = exchange.Asker,
         };
-        TimeSpan most = parameters.Duration("db_timeout");
+        TimeSpan timeLimit = parameters.Duration("db_timeout");
         query = query with
         {
-            TimeMax = most > TimeSpan.Zero ? most : query.TimeMax,
+            TimeMax = timeLimit > TimeSpan.Zero ? timeLimit : query.TimeMax,
             RowsMax = CountOf(parameters, "max_rows", 1, int.MaxValue, query.RowsMax),
             AnswerBytesMax = CountOf(
                 parameters,
@@ -408,7 +417,7 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
                 await cluster.Group.WaitAsync(ReadConsistency.AtLeast(after), timeout, exchange.Aborted);
             }
 
-            return await ask(query, choice.Consistency, timeout, exchange.Aborted);
+            return await runQuery(query, choice.Consistency, timeout, exchange.Aborted);
         }
         catch (ReadFailedException)
             when (choice.Consistency.Kind == ReadConsistencyKind.Bounded && !exchange.IsWithinCall)
@@ -422,42 +431,43 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
     }
 
     // Reserves response memory before the query runs, but not while waiting for a quorum, which can take the whole
-    // request timeout. If no memory is available, the query runs with the small limit that needs no reservation. If it
-    // exceeds that limit, it waits for a reservation and runs again.
+    // request timeout. If no memory is available, the query runs with the small limit that needs no reservation. A
+    // query that exceeds the small limit waits for a reservation and runs again.
     private async ValueTask<SqlRead> ReadAsync(
         RequestContext exchange,
         SqlQuery query,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken gone
+        CancellationToken cancellation
     )
     {
-        int most = query.AnswerBytesMax;
-        if (most > DefaultResponseBytes)
+        int maxBytes = query.AnswerBytesMax;
+        if (maxBytes > DefaultResponseBytes)
         {
-            // The response is expected to be large, and SQLite needs as much memory again for its values. So wait for
-            // the quorum with an empty query, holding no memory, and then reserve memory before running the real query.
-            var nothing = new SqlQuery([new SqlStatement("SELECT 0 WHERE 0")]);
-            await database.QueryAsync(nothing, () => SmallResponseBytes, consistency, timeout, gone);
-            await exchange.ReserveResponseAsync(most);
-            return await database.QueryAsync(query, () => most, ReadConsistency.Local, timeout, gone);
+            // The response is expected to be large, and SQLite needs the same amount of memory again for the values. So
+            // wait for the quorum with an empty query, holding no memory, and then reserve memory before running the
+            // real query.
+            var emptyQuery = new SqlQuery([new SqlStatement("SELECT 0 WHERE 0")]);
+            await database.QueryAsync(emptyQuery, () => SmallResponseBytes, consistency, timeout, cancellation);
+            await exchange.ReserveResponseAsync(maxBytes);
+            return await database.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
         }
 
         bool isReserved = false;
-        SqlRead read = await database.QueryAsync(query, TakeRoom, consistency, timeout, gone);
-        if (isReserved || most <= SmallResponseBytes || read.Answer.Refusal?.Code != TooBig)
+        SqlRead read = await database.QueryAsync(query, ReserveMemory, consistency, timeout, cancellation);
+        if (isReserved || maxBytes <= SmallResponseBytes || read.Answer.Refusal?.Code != TooBig)
         {
             return read;
         }
 
         // A local read is enough: the consistency level was already met, and this node's state only moves forward.
-        await exchange.ReserveResponseAsync(most);
-        return await database.QueryAsync(query, () => most, ReadConsistency.Local, timeout, gone);
+        await exchange.ReserveResponseAsync(maxBytes);
+        return await database.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
 
-        int TakeRoom()
+        int ReserveMemory()
         {
-            isReserved = exchange.TryReserveResponse(most);
-            return isReserved ? most : Math.Min(SmallResponseBytes, most);
+            isReserved = exchange.TryReserveResponse(maxBytes);
+            return isReserved ? maxBytes : Math.Min(SmallResponseBytes, maxBytes);
         }
     }
 
@@ -526,7 +536,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         if (exchange.Request.Headers.ContainsKey(IdempotencyKey))
         {
             throw new RequestRefusedException(
-                $"{IdempotencyKey} goes with no queue: a queued write has a number of its own and is written once"
+                $"{IdempotencyKey} can't be combined with queue: a queued write has its own sequence number and is "
+                    + "applied only once"
             );
         }
 
@@ -536,7 +547,7 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         {
             statements = await ReadStatementsAsync(exchange, mayBeText: true);
         }
-        catch (RequestRefusedException none) when (waits && none.Message == "no statements")
+        catch (RequestRefusedException exception) when (waits && exception.Message == "no statements")
         {
             // An empty request completes once all earlier queued writes have.
         }
@@ -549,7 +560,7 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         SqlRequest request = RequestOf(exchange, statements);
         ThrowIfTooLarge(exchange, request);
 
-        // As in rqlite's HTTP API, a full queue blocks clients. If rejected, they would send the write to the next
+        // As in rqlite's HTTP API, a full queue blocks clients. A rejected client would send the write to the next
         // node, whose queue is just as full.
         QueuedWrite write = await queue.AddAsync(request, exchange.BodyBytes, waits, exchange.Timeout, exchange.Aborted)
             ?? throw new OverloadedException("queue is full", QueuePause);
@@ -564,13 +575,13 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             }
             catch (TimeoutException)
             {
-                // Return no write id for /api/v1/outcome. Resolving it would cancel the write, along with other
-                // clients' writes that share its log entry.
+                // Return no write ID for /api/v1/outcome. Resolving the ID would cancel the write, along with other
+                // clients' writes in the same log entry.
                 Failures.SetUnknown(exchange.Http);
                 throw new RequestRefusedException(
                     StatusCodes.Status408RequestTimeout,
-                    $"queue wait timeout: the write has the number {write.Sequence} in the queue of this node, "
-                        + "and may still take effect"
+                    $"queue wait timeout: the write has sequence number {write.Sequence} in this node's queue and "
+                        + "may still be applied"
                 );
             }
         }
@@ -583,20 +594,25 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
         );
     }
 
-    // Check the size now: the client of a queued write may have disconnected before the log rejects it.
+    // Check the size now: the client of a queued write may have disconnected by the time the log rejects the write.
     private void ThrowIfTooLarge(RequestContext exchange, SqlRequest request)
     {
-        int most = database.RequestBytesMax;
-        if (exchange.BodyBytes > most / BytesPerByte && SqlWire.Encode(request).Length is var bytes && bytes > most)
+        int maxBytes = database.RequestBytesMax;
+        if (
+            exchange.BodyBytes > maxBytes / BytesPerByte
+            && SqlWire.Encode(request).Length is var bytes
+            && bytes > maxBytes
+        )
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
-                $"The request has {bytes} bytes, and the cluster takes up to {most} at once. Split it."
+                $"The request is {bytes} bytes, but the cluster's limit is {maxBytes}. Split it into smaller requests."
             );
         }
     }
 
-    // Each of many concurrent readers can hold this much memory, and as much again while its response is rendered.
+    // Each of many concurrent readers can hold this much memory, and the same amount again while the response is
+    // rendered.
     private const int AnswerBytesMax = 64 * 1024 * 1024;
 
     private static SqlRequest RequestOf(RequestContext exchange, IReadOnlyList<SqlStatement> statements)
@@ -608,17 +624,17 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             User = exchange.Caller.UserOfWrites,
             Sender = exchange.Caller.Sender,
 
-            // Each inserted row has its own result, and requests with tens of thousands of rows are common.
+            // Each INSERT returns a separate result, and requests with tens of thousands of them are common.
             AnswerBytesMax = int.MaxValue,
         };
         return request with { StepBudget = BudgetOf(exchange, request.StepBudget) };
     }
 
-    private static long BudgetOf(RequestContext exchange, long otherwise)
+    private static long BudgetOf(RequestContext exchange, long defaultBudget)
     {
         if (!exchange.Parameters.Has("step_budget"))
         {
-            return otherwise;
+            return defaultBudget;
         }
 
         if (
@@ -627,7 +643,7 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             || steps > SqlRequest.StepBudgetMax
         )
         {
-            throw new RequestRefusedException($"step_budget is from 1000 to {SqlRequest.StepBudgetMax}");
+            throw new RequestRefusedException($"step_budget must be between 1000 and {SqlRequest.StepBudgetMax}");
         }
 
         return steps;
@@ -640,7 +656,7 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             return new WriteOptions { Timeout = exchange.Timeout };
         }
 
-        // Reject an empty key too: its sender believes that retrying is safe.
+        // Reject an empty key too, because the client believes that retrying is safe.
         string[] parts = key.ToString().Trim('"').Split('/');
         return
             parts.Length == 2
@@ -654,7 +670,8 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
                 Sequence = sequence,
             }
             : throw new RequestRefusedException(
-                $"{IdempotencyKey} is <session>/<number>: POST /api/v1/sessions opens a session, and each write in it has a number of its own"
+                $"{IdempotencyKey} must have the form <session>/<number>. Open a session with POST "
+                    + "/api/v1/sessions, and give each write in the session a unique number"
             );
     }
 
@@ -687,12 +704,12 @@ internal sealed class DataApi(ISqlDatabase database, ClusterView cluster, WriteQ
             );
     }
 
-    private static int CountOf(QueryParameters parameters, string name, int least, int most, int otherwise) =>
+    private static int CountOf(QueryParameters parameters, string name, int min, int max, int defaultValue) =>
         parameters.Count(name) switch
         {
-            null => otherwise,
-            { } count when count >= least && count <= most => (int)count,
-            _ => throw new RequestRefusedException($"{name} is from {least} to {most}"),
+            null => defaultValue,
+            { } count when count >= min && count <= max => (int)count,
+            _ => throw new RequestRefusedException($"{name} must be between {min} and {max}"),
         };
 
     private static bool IsReadOnlyError(SqlFailure failure) => (failure.Code & 0xFF) == ReadOnly;

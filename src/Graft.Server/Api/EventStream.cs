@@ -10,13 +10,13 @@ namespace Graft.Server;
 /// <summary>Streams server-sent events to one client: leadership, replication progress and alarms.</summary>
 /// <remarks>
 /// (1) <c>hello</c> is sent first. <c>raft</c> reports a change of leader, term or membership. <c>status</c> carries
-/// the full cluster status, only if it changed, and at most four times a second unless the leader changes. <c>alert</c>
-/// carries an alarm. <c>metric</c> and <c>log</c> are opt-in: the vitals of <c>/status</c> once a second, and a
-/// description of each entry as it commits. (2) Only alarms are buffered for a client. A slow client receives fewer
-/// status events, always the latest. (3) An event's id records the client's position in the log and in the alarms. A
-/// client that reconnects with the id resumes there. If the id is from an earlier run of this server, or later alarms
-/// have been discarded, the client receives <c>resync</c> and should fetch everything again. (4) The stream closes when
-/// its credentials are no longer valid.
+/// the full cluster status, only after a change, and at most four times a second unless the leader changes.
+/// <c>alert</c> carries an alarm. <c>metric</c> and <c>log</c> are opt-in: the vitals of <c>/status</c> once a second,
+/// and a description of each newly committed entry. (2) Only alarms are buffered for a client. A slow client receives
+/// fewer status events, always the latest. (3) An event's ID records the client's position in the log and in the
+/// alarms. A client that reconnects with the ID resumes there. If the ID is from an earlier run of this server, or
+/// later alarms have been discarded, the client receives <c>resync</c> and should fetch everything again. (4) The
+/// stream closes when the client's credentials are no longer valid.
 /// </remarks>
 internal sealed class EventStream(
     ClusterView cluster,
@@ -61,17 +61,17 @@ internal sealed class EventStream(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                "too many event streams are open; try again later"
+                "too many event streams are open; retry later"
             );
         }
 
         exchange.Response.ContentType = "text/event-stream";
         exchange.SetHeader("Cache-Control", "no-cache");
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted, stopping);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted, stopping);
         using var timer = new PeriodicTimer(Interval);
         try
         {
-            await SendAllAsync(exchange, wantsLog, timer, over.Token);
+            await SendAllAsync(exchange, wantsLog, timer, cancellation.Token);
         }
         catch (OperationCanceledException)
         {
@@ -83,7 +83,12 @@ internal sealed class EventStream(
         }
     }
 
-    private async Task SendAllAsync(RequestContext exchange, bool wantsLog, PeriodicTimer timer, CancellationToken over)
+    private async Task SendAllAsync(
+        RequestContext exchange,
+        bool wantsLog,
+        PeriodicTimer timer,
+        CancellationToken cancellation
+    )
     {
         PipeWriter output = exchange.Response.BodyWriter;
         bool wantsMetrics = exchange.Parameters.Has("metrics");
@@ -108,13 +113,13 @@ internal sealed class EventStream(
             events.Write("resync", []);
         }
 
-        Task<bool> tick = timer.WaitForNextTickAsync(over).AsTask();
+        Task<bool> tick = timer.WaitForNextTickAsync(cancellation).AsTask();
         int quiet = 0;
         int ticks = 0;
         int metricAt = -1;
         while (true)
         {
-            // Get this task before reading the state, so that any later event completes it.
+            // Get this task before reading the state, so that no later event is missed.
             Task next = timeline.Next;
             bool isQuiet = true;
             foreach ((long number, GroupAlarm raised) in alarms.After(events.Alarm))
@@ -127,7 +132,7 @@ internal sealed class EventStream(
                 isQuiet = false;
             }
 
-            (GroupStatus status, string picture) = await _statusCache.GetAsync();
+            (GroupStatus status, string statusJson) = await _statusCache.GetAsync();
             if (!wantsLog)
             {
                 events.Entry = Math.Max(events.Entry, status.Commit.Value);
@@ -140,7 +145,7 @@ internal sealed class EventStream(
                 ["members_index"] = status.Raft?.MembershipIndex.Value ?? 0,
             };
             isQuiet &= !events.WriteIfNew("raft", core);
-            isQuiet &= !events.WriteIfNew("status", picture);
+            isQuiet &= !events.WriteIfNew("status", statusJson);
             if (wantsMetrics && ticks % SecondTicks == 0 && metricAt != ticks)
             {
                 metricAt = ticks;
@@ -152,7 +157,7 @@ internal sealed class EventStream(
 
             if (wantsLog && status.Commit.Value > events.Entry)
             {
-                await WriteEntriesAsync(events, status.Commit.Value, over);
+                await WriteEntriesAsync(events, status.Commit.Value, cancellation);
                 isQuiet = false;
             }
 
@@ -163,13 +168,13 @@ internal sealed class EventStream(
                 quiet = 0;
             }
 
-            await output.FlushAsync(over);
+            await output.FlushAsync(cancellation);
 
             // Report a new leader immediately instead of waiting for the next tick.
             if (await Task.WhenAny(tick, next) == tick)
             {
                 await tick;
-                tick = timer.WaitForNextTickAsync(over).AsTask();
+                tick = timer.WaitForNextTickAsync(cancellation).AsTask();
                 ticks++;
             }
 
@@ -188,7 +193,7 @@ internal sealed class EventStream(
         }
         catch (OverloadedException)
         {
-            // The accounts are no longer current. The client learns why when it reconnects.
+            // This node's copy of the accounts has become stale. The client gets the reason when reconnecting.
             return false;
         }
     }
@@ -217,10 +222,10 @@ internal sealed class EventStream(
                 },
             };
 
-    private async Task WriteEntriesAsync(EventWriter events, ulong commit, CancellationToken over)
+    private async Task WriteEntriesAsync(EventWriter events, ulong commit, CancellationToken cancellation)
     {
         ulong first = Math.Max(events.Entry + 1, commit < EntriesMax ? 1 : commit - EntriesMax + 1);
-        LogPage page = await cluster.Group.ReadLogAsync(new LogIndex(first), (int)(commit - first + 1), over);
+        LogPage page = await cluster.Group.ReadLogAsync(new LogIndex(first), (int)(commit - first + 1), cancellation);
         ulong next = page.Entries.Count > 0 ? page.Entries[0].Id.Index.Value : commit + 1;
         if (next > events.Entry + 1)
         {

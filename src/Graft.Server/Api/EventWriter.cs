@@ -7,8 +7,8 @@ namespace Graft.Server;
 
 /// <summary>Writes server-sent events to one client and tracks the client's position.</summary>
 /// <param name="output">The destination.</param>
-/// <param name="life">Identifies the server run that the alarm numbers belong to.</param>
-internal sealed class EventWriter(IBufferWriter<byte> output, string life)
+/// <param name="runId">Identifies the server run that the alarm numbers belong to.</param>
+internal sealed class EventWriter(IBufferWriter<byte> output, string runId)
 {
     private readonly Dictionary<string, string> _last = [];
 
@@ -20,7 +20,9 @@ internal sealed class EventWriter(IBufferWriter<byte> output, string life)
 
     internal void Write(string name, JsonObject data) => Write(name, Text(data));
 
-    /// <returns>Whether the event was written. It is skipped if it equals the last event of that name.</returns>
+    /// <returns>
+    /// Whether the event was written. An event that equals the last event of the same name is skipped.
+    /// </returns>
     internal bool WriteIfNew(string name, JsonObject data) => WriteIfNew(name, Text(data));
 
     /// <inheritdoc cref="WriteIfNew(string, JsonObject)"/>
@@ -41,7 +43,7 @@ internal sealed class EventWriter(IBufferWriter<byte> output, string life)
             Encoding.UTF8.GetBytes(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"id: {life}-{Entry}-{Alarm}\nevent: {name}\ndata: {data}\n\n"
+                    $"id: {runId}-{Entry}-{Alarm}\nevent: {name}\ndata: {data}\n\n"
                 )
             )
         );

@@ -15,7 +15,7 @@ namespace Graft.Server;
 /// <param name="cluster">The cluster.</param>
 /// <param name="data">Executes uploaded SQL scripts.</param>
 /// <param name="vitals">Notified of backups.</param>
-/// <param name="program">
+/// <param name="backUpApplication">
 /// Backs up a named database of the <c>graft run</c> application. Null if there is no application.
 /// </param>
 internal sealed class FileApi(
@@ -23,7 +23,7 @@ internal sealed class FileApi(
     ClusterView cluster,
     DataApi data,
     NodeHealthCollector vitals,
-    Func<string?, bool, Stream, CancellationToken, Task<bool>>? program
+    Func<string?, bool, Stream, CancellationToken, Task<bool>>? backUpApplication
 )
 {
     // Total time allowed for all chunks of an upload to reach the log.
@@ -41,8 +41,8 @@ internal sealed class FileApi(
     private const int HeadBytes = 16;
 
     /// <summary>
-    /// Sends a backup of this node's database after a linearizable read barrier. With <c>noleader</c>, sends the local
-    /// state as it is.
+    /// Sends a backup of this node's database after a linearizable read barrier. With <c>noleader</c>, skips the
+    /// barrier and sends the local state, which may be stale.
     /// </summary>
     internal async Task BackupAsync(RequestContext exchange)
     {
@@ -54,10 +54,11 @@ internal sealed class FileApi(
             throw new RequestRefusedException(StatusCodes.Status500InternalServerError, "invalid backup format");
         }
 
-        if (program is not null && (isText || parameters.Has("vacuum")))
+        if (backUpApplication is not null && (isText || parameters.Has("vacuum")))
         {
             throw new RequestRefusedException(
-                "the databases of this cluster's program are backed up as files; leave out fmt and vacuum"
+                "databases managed by graft run can only be backed up as database files; "
+                    + "omit the fmt and vacuum parameters"
             );
         }
 
@@ -100,9 +101,9 @@ internal sealed class FileApi(
 
         async ValueTask WriteAsync(Stream target)
         {
-            if (program is not null)
+            if (backUpApplication is not null)
             {
-                isComplete = await program(parameters.Find("database"), isLocal, target, exchange.Aborted);
+                isComplete = await backUpApplication(parameters.Find("database"), isLocal, target, exchange.Aborted);
             }
             else if (!isText)
             {
@@ -186,7 +187,7 @@ internal sealed class FileApi(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                "this cluster has more than one node; use /db/load"
+                "/boot requires a single-node cluster; use /db/load instead"
             );
         }
 
@@ -203,15 +204,15 @@ internal sealed class FileApi(
     // decompressed.
     private async Task<(byte[] Head, bool IsPacked)> BeginAsync(RequestContext exchange)
     {
-        if (program is not null)
+        if (backUpApplication is not null)
         {
             throw new RequestRefusedException(
-                "this cluster's databases are its program's, which has them open. Load a backup through SQLite: "
-                    + "graft exec -- sqlite3 DATABASE '.restore BACKUP'"
+                "can't load a database while graft run manages it, because the application has it open. Restore the "
+                    + "backup through SQLite instead: graft exec -- sqlite3 DATABASE '.restore BACKUP'"
             );
         }
 
-        // Uploads have their own size limit and aren't held in memory.
+        // Uploads have a separate size limit and aren't held in memory.
         if (exchange.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
             limit.MaxRequestBodySize = cluster.Options.LoadBytesMax;
@@ -228,8 +229,8 @@ internal sealed class FileApi(
             head = await PeekAsync(exchange);
         }
 
-        return FileTypeSniffer.Describe(head) is { } what
-            ? throw new RequestRefusedException($"this can't be loaded: it is {what}")
+        return FileTypeSniffer.Describe(head) is { } description
+            ? throw new RequestRefusedException($"can't load the file: it is {description}")
             : (head, isPacked);
     }
 
@@ -243,22 +244,23 @@ internal sealed class FileApi(
             body.AdvanceTo(read.Buffer.Start);
             return head;
         }
-        catch (InvalidDataException damaged)
+        catch (InvalidDataException exception)
         {
-            throw new RequestRefusedException(damaged.Message);
+            throw new RequestRefusedException(exception.Message);
         }
     }
 
-    // The upload is replicated in chunks, but its hash must be known first, so it is buffered on this node's disk.
+    // The upload is replicated in chunks, but the hash of the whole file must be known first. So buffer the upload on
+    // this node's disk.
     private async Task RunLoadAsync(Func<FileStream, Task> load)
     {
-        // Allow one load at a time. A second one would abort this one in the log, and concurrent uploads could fill the
-        // disk before that.
+        // Allow one load at a time. A second load would abort the first one in the log, and until then the concurrent
+        // uploads could fill the disk.
         if (!_progress.TryBegin())
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                "a database is being loaded already; try again when it has ended"
+                "another load is already in progress; retry after it has finished"
             );
         }
 
@@ -274,15 +276,16 @@ internal sealed class FileApi(
             );
             await load(file);
         }
-        catch (InvalidDataException packed)
+        catch (InvalidDataException exception)
         {
-            throw new RequestRefusedException(packed.Message);
+            throw new RequestRefusedException(exception.Message);
         }
         catch (IOException full) when (DiskException.ErrorOf(full) == DiskError.NoSpace)
         {
             throw new RejectedException(
                 RejectReason.DiskFull,
-                $"The disk of {cluster.Node.Id} has no room for what is to be loaded, which lies there until it's replicated. Nothing was loaded; free space, or send it to another node."
+                $"Not enough disk space on {cluster.Node.Id} to buffer the upload for replication. "
+                    + "Nothing was loaded. Free disk space, or send the upload to another node."
             );
         }
         finally
@@ -307,7 +310,7 @@ internal sealed class FileApi(
         cluster.SetServedBy(exchange);
         if (written.Index != default)
         {
-            // There is no index if the load was rejected before it reached the log.
+            // A load that was rejected before reaching the log has no index.
             exchange.SetHeader("X-Graft-Index", written.Index.Value);
         }
 

@@ -11,7 +11,7 @@ namespace Graft.Server;
 internal sealed class LeaderApi(ClusterView cluster)
 {
     /// <summary>
-    /// Transfers leadership to the node named in the body, or to the best-placed voter if the body is empty. With
+    /// Transfers leadership to the node named in the body, or to the most up-to-date voter if the body is empty. With
     /// <c>dry_run</c>, only returns the plan.
     /// </summary>
     internal async Task TransferAsync(RequestContext exchange)
@@ -29,7 +29,7 @@ internal sealed class LeaderApi(ClusterView cluster)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"{result.Target} doesn't lead: {result.Outcome}. Try again, or name another voter."
+                $"Failed to transfer leadership to {result.Target}: {result.Outcome}. Retry, or specify another voter."
             );
         }
 
@@ -38,33 +38,33 @@ internal sealed class LeaderApi(ClusterView cluster)
         );
     }
 
-    /// <summary>Describes what a transfer would do now.</summary>
+    /// <summary>Previews a transfer: returns the successor, or the reason why a transfer isn't possible now.</summary>
     internal static JsonObject Plan(MembersView view, NodeId? target)
     {
         MemberView? successor = target is { } named
             ? view.Find(named)
             : view
-                .Members.Where(member => WhyNot(view, member) is null)
+                .Members.Where(member => FindIneligibilityReason(view, member) is null)
                 .OrderByDescending(static member => member.Match)
                 .FirstOrDefault();
-        string? why =
-            successor is not null ? WhyNot(view, successor)
-            : target is { } nobody ? $"{nobody} is no member"
-            : "no other voter can be reached that has the data";
+        string? reason =
+            successor is not null ? FindIneligibilityReason(view, successor)
+            : target is { } nonMember ? $"{nonMember} is not a member of this cluster"
+            : "no other voter with a full copy of the data is reachable";
         return new JsonObject
         {
             ["leader"] = view.Leader.ToString(),
             ["to"] = successor?.Node.ToString(),
             ["lag"] = successor?.Lag,
-            ["why_not"] = why,
+            ["why_not"] = reason,
         };
     }
 
-    private static string? WhyNot(MembersView view, MemberView member) =>
-        member.Node == view.Leader ? $"{member.Node} leads already"
+    private static string? FindIneligibilityReason(MembersView view, MemberView member) =>
+        member.Node == view.Leader ? $"{member.Node} is already the leader"
         : member.Member is not { Role: MemberRole.Voter, IsWitness: false }
-            ? $"{member.Node} is no voter that has the data"
-        : !member.IsReachable ? $"{member.Node} hasn't answered for {member.SilentFor.TotalSeconds:0} s"
+            ? $"{member.Node} is not a voter with a full copy of the data"
+        : !member.IsReachable ? $"{member.Node} hasn't responded for {member.SilentFor.TotalSeconds:0} s"
         : null;
 
     private async Task<NodeId?> ReadAsync(RequestContext exchange)
@@ -77,8 +77,8 @@ internal sealed class LeaderApi(ClusterView cluster)
 
         string? to = JsonTree.ReadOnlyText(body, "to");
         return to is null
-            ? throw new RequestRefusedException("the body is empty, or {\"to\":\"<a node's id or address>\"}")
+            ? throw new RequestRefusedException("the request body must be empty or {\"to\":\"<node ID or address>\"}")
             : cluster.Parse(await cluster.Group.StatusAsync(), to)
-                ?? throw new RequestRefusedException($"'{to}' is neither a node's id nor a member's address");
+                ?? throw new RequestRefusedException($"'{to}' is not a node ID or the address of a member");
     }
 }

@@ -1,7 +1,7 @@
 namespace Graft.Server;
 
 /// <summary>
-/// The progress of the load running on this node, for clients that poll it. Only one load runs at a time. Thread-safe.
+/// The progress of the load running on this node, for polling clients. Only one load runs at a time. Thread-safe.
 /// </summary>
 internal sealed class LoadProgress : IProgress<long>
 {
@@ -11,7 +11,7 @@ internal sealed class LoadProgress : IProgress<long>
 
     internal bool IsUnderWay => Volatile.Read(ref _isUnderWay);
 
-    /// <summary>The upload's size in bytes, or zero until it has been fully received.</summary>
+    /// <summary>The upload's size in bytes, or zero until the upload has been fully received.</summary>
     internal long Size => Volatile.Read(ref _size);
 
     /// <summary>The number of bytes written to the log so far.</summary>

@@ -19,7 +19,7 @@ internal sealed class LogApi(ClusterView cluster, ISqlDatabase database)
         long count = exchange.Parameters.Count("count") ?? CountDefault;
         if (count is < 1 or > CountMax)
         {
-            throw new RequestRefusedException($"count is from 1 to {CountMax}");
+            throw new RequestRefusedException($"count must be between 1 and {CountMax}");
         }
 
         ulong commit = (await cluster.Group.StatusAsync()).Commit.Value;
@@ -27,22 +27,22 @@ internal sealed class LogApi(ClusterView cluster, ISqlDatabase database)
         {
             null => commit < (ulong)count ? 1 : commit - (ulong)count + 1,
             > 0 and var from => (ulong)from,
-            _ => throw new RequestRefusedException("from is an index, above zero"),
+            _ => throw new RequestRefusedException("from must be a log index greater than zero"),
         };
         LogPage page = await cluster
             .Group.ReadLogAsync(new LogIndex(first), (int)count, exchange.Aborted)
             .WaitAsync(exchange.Timeout, exchange.Aborted);
-        var answer = new JsonObject
+        var response = new JsonObject
         {
             ["commit"] = commit,
             ["entries"] = new JsonArray([.. page.Entries.Select(DescribeWithEnd)]),
         };
         if (page.IsMissing)
         {
-            answer["message"] = $"entry {first} isn't in this node's log any more: a snapshot stands for it";
+            response["message"] = $"entry {first} is no longer in this node's log: it was compacted into a snapshot";
         }
 
-        await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+        await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 
     internal static JsonObject Describe(LogLine entry)

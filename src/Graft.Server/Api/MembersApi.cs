@@ -18,14 +18,14 @@ internal sealed class MembersApi(ClusterView cluster)
     private readonly ClusterReport _report = new(cluster);
 
     /// <summary>
-    /// Returns this node's view of the cluster. With <c>scope=all</c>, also queries each member for its own view.
+    /// Returns this node's view of the cluster. With <c>scope=all</c>, also collects each member's view.
     /// </summary>
     internal async Task ClusterAsync(RequestContext exchange)
     {
         string? scope = exchange.Parameters.Find("scope");
         if (scope is not (null or "all"))
         {
-            throw new RequestRefusedException("scope is all, or left out");
+            throw new RequestRefusedException("scope must be 'all' or omitted");
         }
 
         IReadOnlyList<MemberReport>? reports = scope is null
@@ -68,9 +68,11 @@ internal sealed class MembersApi(ClusterView cluster)
             using var document = JsonDocument.Parse(body);
             return Read(status, document.RootElement);
         }
-        catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or FormatException)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
         {
-            throw new RequestRefusedException($"the body is no change of members: {wrong.Message}");
+            throw new RequestRefusedException(
+                $"the request body is not a valid membership change: {exception.Message}"
+            );
         }
     }
 
@@ -106,11 +108,14 @@ internal sealed class MembersApi(ClusterView cluster)
                 case var verb when Verbs.Contains(verb, StringComparer.Ordinal):
                     change = member
                         .Value.EnumerateArray()
-                        .Aggregate(change, (so, each) => With(so, verb, ReadNode(status, each.GetString() ?? "")));
+                        .Aggregate(change, (current, each) =>
+                            With(current, verb, ReadNode(status, each.GetString() ?? ""))
+                        );
                     break;
                 default:
                     throw new RequestRefusedException(
-                        $"{member.Name} isn't known; there are {string.Join(", ", Verbs)}, addresses, expected, force, stop_removed"
+                        $"unknown field '{member.Name}'; valid fields are {string.Join(", ", Verbs)}, addresses, "
+                            + "expected, force, stop_removed"
                     );
             }
         }
@@ -125,7 +130,7 @@ internal sealed class MembersApi(ClusterView cluster)
 
     private NodeId ReadNode(GroupStatus status, string text) =>
         cluster.Parse(status, text)
-        ?? throw new RequestRefusedException($"'{text}' is neither a node's id nor a member's address");
+        ?? throw new RequestRefusedException($"'{text}' is not a node ID or the address of a member");
 
     private static MembershipChange With(MembershipChange change, string verb, NodeId node) =>
         verb switch

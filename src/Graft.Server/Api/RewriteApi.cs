@@ -5,12 +5,12 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// Implements <c>/db/sql</c>, which shows how statements are rewritten before replication. Graft doesn't rewrite them,
-/// so it echoes its input.
+/// Implements rqlite's <c>/db/sql</c>, which shows how statements are rewritten before replication. Graft doesn't
+/// rewrite statements, so this endpoint echoes them unchanged.
 /// </summary>
 internal static class RewriteApi
 {
-    // The response is several times the size of the request, so it is streamed and never held in memory in full.
+    // Stream the response in chunks, because it is several times the size of the request.
     private const int CharactersAtOnce = 32 * 1024;
     private const int SentAtOnce = 64 * 1024;
 

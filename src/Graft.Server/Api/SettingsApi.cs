@@ -42,8 +42,8 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database)
                 : Unsupported();
         }
 
-        var answer = new JsonObject { [DropTableCascade] = isOn, ["index"] = written.Index.Value };
-        await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+        var response = new JsonObject { [DropTableCascade] = isOn, ["index"] = written.Index.Value };
+        await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 
     private static RequestRefusedException Unsupported() =>

@@ -9,7 +9,7 @@ namespace Graft.Server;
 
 /// <summary>
 /// Builds the responses of <c>/status</c> and <c>/nodes</c> in the format of rqlite's HTTP API. Uses only local state,
-/// so it works without a quorum.
+/// so no quorum is required.
 /// </summary>
 internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHealthCollector vitals)
 {
@@ -68,7 +68,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
 
     /// <summary>Returns the members as an array of node objects in rqlite's format.</summary>
     /// <param name="status">This node's view of the group.</param>
-    /// <param name="view">The leader's view, if it was queried and responded.</param>
+    /// <param name="view">The leader's view, or null if the leader wasn't queried or didn't respond.</param>
     /// <param name="reports">The members' own reports, if they were queried.</param>
     /// <param name="withLearners">Whether to include non-voters.</param>
     /// <param name="scheme">The URL scheme of the client's request, which also applies to the other nodes.</param>
@@ -133,7 +133,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         {
             node["error"] =
                 peer?.Link?.LastError is { Length: > 0 } error ? error
-                : peer?.Link is { IsConnected: true } ? "no answer"
+                : peer?.Link is { IsConnected: true } ? "no response"
                 : "not connected";
         }
 

@@ -14,10 +14,10 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
 {
     private const string Parameter = "tx";
 
-    // Given instead of a transaction name, makes the request begin a new transaction.
+    // Passing this value instead of a transaction name begins a new transaction.
     private const string New = "begin";
 
-    // The parameter that makes a request commit its transaction.
+    // The query parameter that commits the transaction after the request's statements.
     private const string Commit = "commit";
 
     // The response header that carries the name of a transaction the request began.
@@ -72,10 +72,10 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
     }
 
     /// <summary>Returns a handler for a <c>/db/…</c> path that works with or without a transaction.</summary>
-    /// <param name="alone">The handler for requests outside a transaction.</param>
+    /// <param name="standalone">The handler for requests outside a transaction.</param>
     /// <param name="isOfQuery">Whether responses use the query format.</param>
-    internal Func<RequestContext, Task> Within(Func<RequestContext, Task> alone, bool isOfQuery = false) =>
-        exchange => IsWithin(exchange) ? ExecuteAsync(exchange, isOfQuery) : alone(exchange);
+    internal Func<RequestContext, Task> Within(Func<RequestContext, Task> standalone, bool isOfQuery = false) =>
+        exchange => IsWithin(exchange) ? ExecuteAsync(exchange, isOfQuery) : standalone(exchange);
 
     /// <summary>Whether the request belongs to a transaction or begins one.</summary>
     internal static bool IsWithin(RequestContext exchange) => exchange.Parameters.Find(Parameter) is not null;
@@ -90,7 +90,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             exchange.Response.Headers.Allow = HttpMethods.Post;
             throw new RequestRefusedException(
                 StatusCodes.Status405MethodNotAllowed,
-                $"{Parameter}={New} takes POST, not {exchange.Request.Method}: send the statements in the body"
+                $"{Parameter}={New} requires POST, not {exchange.Request.Method}; "
+                    + "send the statements in the request body"
             );
         }
 
@@ -106,7 +107,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         if (exchange.Parameters.Has(Commit) && exchange.WantsLines)
         {
             throw new RequestRefusedException(
-                $"{Commit} goes with no format=ndjson: commit by POST /api/v1/transactions/commit once all is read"
+                $"{Commit} can't be combined with format=ndjson; read the whole response, then commit with POST "
+                    + "/api/v1/transactions/commit"
             );
         }
 
@@ -124,7 +126,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
         catch when (!exchange.Response.HasStarted)
         {
-            // The client hasn't received the transaction's name, so it couldn't roll back itself.
+            // The client hasn't received the transaction's name and so can't request the rollback.
             exchange.Response.Headers.Remove(NameHeader);
             await begun.RollbackAsync();
             throw;
@@ -211,7 +213,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             Asker = exchange.Asker,
             IsReadOnly = parameters.Has("readonly"),
 
-            // Such a thread has read an HTTP/1.1 request, so no other request is in progress on its connection.
+            // A thread that serves inline has read an HTTP/1.1 request, so no other request is in progress on that
+            // connection and the thread may be blocked.
             MayHoldThread = static () => InlineWork.IsServing && !InlineWork.IsWaiting,
         };
         TimeSpan idle = parameters.Duration("idle");
@@ -246,9 +249,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
 
         async ValueTask<bool> MoveNextAsync()
         {
-            bool isThere = await each.MoveNextAsync();
-            hasFailed |= isThere && each.Current.FirstFailure is not null;
-            return isThere;
+            bool hasNext = await each.MoveNextAsync();
+            hasFailed |= hasNext && each.Current.FirstFailure is not null;
+            return hasNext;
         }
     }
 
@@ -277,27 +280,28 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         )
         {
             throw new RequestRefusedException(
-                $"{Parameter} names a transaction: POST /api/v1/transactions begins one and says its name"
+                $"{Parameter} must be a transaction name; POST /api/v1/transactions begins a transaction and "
+                    + $"returns its name"
             );
         }
 
         if (owner != cluster.Node.Id.Value)
         {
             var other = new NodeId(owner);
-            string place = cluster.Find(await cluster.Group.StatusAsync(), other)?.ToString() ?? other.ToString();
+            string address = cluster.Find(await cluster.Group.StatusAsync(), other)?.ToString() ?? other.ToString();
             throw new RequestRefusedException(
                 StatusCodes.Status421MisdirectedRequest,
-                $"the transaction is open on {place}: send its requests there"
+                $"the transaction is open on {address}; send its requests to that node"
             );
         }
 
-        // Match the permissions too, or an account whose permissions were reduced would keep its old ones in the
-        // transaction.
+        // Match the permissions too. Otherwise an account whose permissions were reduced would keep the old permissions
+        // inside the transaction.
         return database.FindTransaction(id, exchange.Caller.Name, exchange.Caller.UserOfWrites)
             ?? throw new RequestRefusedException(
                 StatusCodes.Status410Gone,
-                "the transaction has ended, or your permissions have changed. If nothing came for some time, it was "
-                    + "rolled back. If you have sent its commit before, look whether that has taken effect"
+                "the transaction has ended, or your permissions have changed. An idle transaction is rolled back "
+                    + "after a timeout. If you already sent a commit, check whether it was applied"
             );
     }
 }

@@ -4,16 +4,16 @@ using Graft.Archive;
 namespace Graft.Server;
 
 /// <summary>
-/// A marker file in the data directory that records, across restarts, that another cluster writes to the archive. It
-/// applies only to the archive it names.
+/// A marker file in the data directory that records, across restarts, that another cluster writes to the archive. The
+/// file contains the archive's location and applies only to that archive.
 /// </summary>
-internal sealed class ArchiveConflictMarker(string? directory, string place)
+internal sealed class ArchiveConflictMarker(string? directory, string location)
 {
     private const string Name = "archive-refused";
 
     private readonly string? _path = directory is null ? null : Path.Combine(directory, Name);
 
-    /// <returns>Null if there is no marker for this archive.</returns>
+    /// <returns>Null if this archive has no marker.</returns>
     internal Refusal? Read()
     {
         try
@@ -21,18 +21,18 @@ internal sealed class ArchiveConflictMarker(string? directory, string place)
             return
                 _path is not null
                 && File.Exists(_path)
-                && File.ReadAllLines(_path) is [var of, var since, var why, ..]
-                && of == place
+                && File.ReadAllLines(_path) is [var markedLocation, var since, var reason, ..]
+                && markedLocation == location
                 && DateTimeOffset.TryParse(
                     since,
                     CultureInfo.InvariantCulture,
                     DateTimeStyles.AssumeUniversal,
                     out DateTimeOffset at
                 )
-                ? new Refusal(why, at)
+                ? new Refusal(reason, at)
                 : null;
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // The conflict will be detected again.
             return null;
@@ -46,10 +46,10 @@ internal sealed class ArchiveConflictMarker(string? directory, string place)
             if (_path is not null)
             {
                 string since = refusal.Since.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
-                File.WriteAllText(_path, $"{place}\n{since}\n{refusal.Why}\n");
+                File.WriteAllText(_path, $"{location}\n{since}\n{refusal.Why}\n");
             }
         }
-        catch (Exception unwritten) when (unwritten is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // The conflict is still remembered in memory until the next restart.
         }

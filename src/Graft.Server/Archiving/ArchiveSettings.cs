@@ -6,7 +6,7 @@ namespace Graft.Server;
 /// <param name="Url">The archive's location, or null for no archive.</param>
 /// <param name="KeyFile">The file with the encryption keys, or null for none.</param>
 /// <param name="Retention">How far back point-in-time recovery must reach.</param>
-/// <param name="DataDirectory">The node's data directory, or null if its data is in memory.</param>
+/// <param name="DataDirectory">The node's data directory, or null for an in-memory node.</param>
 internal sealed record ArchiveSettings(string? Url, string? KeyFile, TimeSpan Retention, string? DataDirectory)
 {
     /// <summary>
@@ -16,28 +16,29 @@ internal sealed record ArchiveSettings(string? Url, string? KeyFile, TimeSpan Re
     {
         if (Url is null)
         {
-            return KeyFile is null ? null : "ArchiveKeyFile needs Archive: there is nothing to encrypt.";
+            return KeyFile is null ? null : "ArchiveKeyFile requires Archive to be set.";
         }
 
         try
         {
             ReadKeys();
-            if (ArchiveUrl.Parse(Url, out string? complaint) is not { } url)
+            if (ArchiveUrl.Parse(Url, out string? error) is not { } url)
             {
-                return $"Archive: {complaint}";
+                return $"Archive: {error}";
             }
 
             ArchiveStores.Open(url, TimeProvider.System).Dispose();
             return null;
         }
-        catch (ArchiveException refused)
+        catch (ArchiveException exception)
         {
-            return $"Archive: {refused.Message}";
+            return $"Archive: {exception.Message}";
         }
     }
 
     /// <summary>
-    /// Reads the encryption keys. Unencrypted objects stay readable, because the archive may predate its key.
+    /// Reads the encryption keys. Unencrypted objects stay readable, because encryption may have been enabled after the
+    /// archive was created.
     /// </summary>
     internal ArchiveKeys ReadKeys() =>
         KeyFile is null ? ArchiveKeys.None : new ArchiveKeys(ArchiveKey.ReadFile(KeyFile)) { AcceptsPlain = true };

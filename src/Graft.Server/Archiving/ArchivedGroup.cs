@@ -19,7 +19,7 @@ internal sealed class ArchivedGroup(GraftNode node, GraftGroup group, TimeProvid
     {
         get
         {
-            // The leader goes last because it is the busiest.
+            // Members take turns writing base snapshots, in order of node ID. The leader is the busiest and goes last.
             NodeId? leader = group.Leader;
             bool isLeader = leader == node.Id;
             int before = 0;
@@ -48,7 +48,7 @@ internal sealed class ArchivedGroup(GraftNode node, GraftGroup group, TimeProvid
 
     public async Task<LogIndex> FindStartAsync(CancellationToken cancellation) =>
         (await group.StatusAsync().WaitAsync(cancellation)).Raft?.LogStart.Index
-        ?? throw new RejectedException(RejectReason.Stopping, "The group has ended on this node.");
+        ?? throw new RejectedException(RejectReason.Stopping, "The group has stopped on this node.");
 
     public async Task<LogIndex> ConfirmAsync(CancellationToken cancellation)
     {

@@ -11,7 +11,7 @@ internal static class LogRetentionBudget
     internal static bool IsExceeded(long logBytes, long freeBytes) =>
         logBytes > Math.Min(LogBytesMax, freeBytes / FreePart);
 
-    /// <summary>Whether the log in the given data directory exceeds its budget.</summary>
+    /// <summary>Whether the log in the given data directory exceeds the disk budget.</summary>
     internal static bool IsExceeded(string directory)
     {
         try
@@ -22,7 +22,7 @@ internal static class LogRetentionBudget
             var disk = new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(full)! : full);
             return IsExceeded(bytes, disk.AvailableFreeSpace);
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return false;
         }

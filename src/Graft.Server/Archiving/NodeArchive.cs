@@ -3,16 +3,18 @@ using Graft.Consensus;
 
 namespace Graft.Server;
 
-/// <summary>The archive that this node is configured to send its log and state to. Thread-safe.</summary>
-/// <remarks>Created before the node, because the log must retain unarchived entries from the moment it opens.</remarks>
+/// <summary>The configured archive for this node's log and state. Thread-safe.</summary>
+/// <remarks>
+/// Created before the node, because the log must retain unarchived entries as soon as the log is opened.
+/// </remarks>
 internal sealed class NodeArchive : IAsyncDisposable
 {
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(10);
 
-    // Check early, while the operator who started the node is still watching its output.
+    // Check early, while the operator who started the node is still watching the output.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(2);
 
-    // How long an inventory is cached. Reading one lists the whole archive.
+    // How long an inventory is cached. Reading the inventory requires listing the whole archive.
     private static readonly TimeSpan Freshness = TimeSpan.FromSeconds(10);
 
     private readonly ArchiveSettings _settings;
@@ -33,9 +35,9 @@ internal sealed class NodeArchive : IAsyncDisposable
         ArchiveSettings settings,
         IArchiveStore store,
         ArchiveKeys keys,
-        Action<string> tell,
+        Action<string> log,
         TimeProvider time
-    ) => (_settings, _store, _keys, _log, _time) = (settings, store, keys, tell, time);
+    ) => (_settings, _store, _keys, _log, _time) = (settings, store, keys, log, time);
 
     /// <summary>The archive's location, without credentials.</summary>
     internal string Location => _store.Location;
@@ -49,14 +51,14 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// Opens the archive for settings that have already been validated. Doesn't contact the storage yet.
     /// </summary>
     /// <returns>Null if no archive is configured.</returns>
-    internal static NodeArchive? Open(ArchiveSettings settings, Action<string> tell, TimeProvider time)
+    internal static NodeArchive? Open(ArchiveSettings settings, Action<string> log, TimeProvider time)
     {
         if (settings.Url is not { } text || ArchiveUrl.Parse(text, out _) is not { } url)
         {
             return null;
         }
 
-        return new NodeArchive(settings, ArchiveStores.Open(url, time), settings.ReadKeys(), tell, time);
+        return new NodeArchive(settings, ArchiveStores.Open(url, time), settings.ReadKeys(), log, time);
     }
 
     /// <summary>
@@ -67,19 +69,19 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// <summary>Starts archiving once the node has been created.</summary>
     internal void Begin(GraftNode node)
     {
-        var note = new ArchiveConflictMarker(_settings.DataDirectory, Location);
-        var place = new ArchiveLocation(_store, node.Cluster, _keys);
+        var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
+        var location = new ArchiveLocation(_store, node.Cluster, _keys);
         var options = new ArchiverOptions
         {
             Retention = Retention,
-            Refused = note.Read(),
-            OnRefused = note.Write,
+            Refused = marker.Read(),
+            OnRefused = marker.Write,
         };
         var group = new ArchivedGroup(node, node.Group(), _time);
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(
             ref _archiver,
-            new ClusterArchiver(place, node.Id, () => group.HasFullData ? [group] : [], _needed, options, _time)
+            new ClusterArchiver(location, node.Id, () => group.HasFullData ? [group] : [], _needed, options, _time)
         );
         _watching = WatchAsync(group);
     }
@@ -119,10 +121,10 @@ internal sealed class NodeArchive : IAsyncDisposable
         _inventoryLock.Dispose();
     }
 
-    // Keeps the log within its disk budget, and logs when archiving fails or recovers.
+    // Keeps the Raft log within the disk budget, and logs a message when archiving fails or recovers.
     private async Task WatchAsync(ArchivedGroup group)
     {
-        string said = "";
+        string lastLogged = "";
         TimeSpan pause = FirstInterval;
         try
         {
@@ -132,14 +134,14 @@ internal sealed class NodeArchive : IAsyncDisposable
                     !group.HasFullData
                     || (_settings.DataDirectory is { } directory && LogRetentionBudget.IsExceeded(directory));
                 string trouble = Health.Trouble;
-                if (trouble.Length > 0 != said.Length > 0)
+                if (trouble.Length > 0 != lastLogged.Length > 0)
                 {
                     _log(
                         trouble.Length > 0
-                            ? $"Writes aren't archived in {Location}. {trouble}"
-                            : $"Writes are archived in {Location} again."
+                            ? $"Writes aren't being archived to {Location}. {trouble}"
+                            : $"Archiving to {Location} has resumed."
                     );
-                    said = trouble;
+                    lastLogged = trouble;
                 }
 
                 await Task.Delay(pause, _time, _ending.Token);

@@ -41,9 +41,9 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
         lock (_gate)
         {
             var current = all.Select(static alarm => alarm.Id).ToHashSet(StringComparer.Ordinal);
-            foreach (string over in _since.Keys.Where(id => !current.Contains(id)).ToArray())
+            foreach (string resolved in _since.Keys.Where(id => !current.Contains(id)).ToArray())
             {
-                _since.Remove(over);
+                _since.Remove(resolved);
             }
 
             return
@@ -71,16 +71,16 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                     IsError: true,
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{up} of {voters} voters answer, and {needed} are needed"
+                        $"no quorum: {up} of {voters} voters reachable, {needed} required"
                     ),
-                    "writes wait until enough voters are back; start those that are down",
+                    "writes are blocked until the quorum is restored; start the voters that are down",
                     "graft help no-quorum"
                 )
                 : new ClusterAlarm(
                     "no-leader",
                     IsError: true,
-                    "nobody leads",
-                    "an election takes a second; if it lasts, look at the network"
+                    "the cluster has no leader",
+                    "an election normally takes about a second; if this persists, check the network"
                 );
         }
         else if (up == needed && voters > 1)
@@ -88,8 +88,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 "no-tolerance",
                 IsError: false,
-                "one more failure stops all writes",
-                voters > 2 ? "a voter is down" : "with three voters the cluster can lose one"
+                "one more failure will stop all writes",
+                voters > 2 ? "a voter is down" : "a cluster needs three voters to tolerate one failure"
             );
         }
     }
@@ -101,8 +101,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 $"down {member.Member.Id}",
                 member.Member.IsVoter,
-                $"{member.Called} doesn't answer",
-                "start it again. If its machine is lost, replace it",
+                $"{member.Called} is not responding",
+                "restart the node. If its machine is lost, replace the node",
                 "graft help replace-a-machine"
             )
             {
@@ -114,8 +114,9 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 $"behind {member.Member.Id}",
                 IsError: false,
-                $"{member.Called} trails far behind",
-                "its disk or its network is slower than the others', or it has just come back",
+                $"{member.Called} has high replication lag",
+                "the node's disk or network is slower than that of the other nodes, or the node is catching up "
+                    + "after an outage",
                 "graft help slow"
             );
         }
@@ -136,7 +137,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 $"trouble {report.Node}",
                 IsError: true,
-                $"{node.Called} no longer applies writes, or has other data than the others",
+                $"{node.Called} has stopped applying writes, or its data has diverged from the other nodes",
                 vitals.Trouble,
                 "graft help failures"
             );
@@ -147,8 +148,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 $"copies {report.Node}",
                 IsError: true,
-                "too few nodes have the newest writes in full",
-                "a witness has taken the place of a member that was gone: bring it back, or add another",
+                "too few nodes have a full copy of the latest writes",
+                "a witness is standing in for an unavailable member; bring that member back, or add another one",
                 "graft help failures"
             );
         }
@@ -172,7 +173,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 $"disk {report.Node}",
                 vitals.DiskFree < DiskFreeMin,
                 $"the disk of {node.Called} is nearly full",
-                "without space a node refuses writes, and a snapshot needs as much again as the database has"
+                "a node with a full disk rejects writes, and a snapshot needs as much free space as the size "
+                    + "of the database"
             );
         }
 
@@ -182,7 +184,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 $"flush {report.Node}",
                 IsError: false,
                 $"the disk of {node.Called} is slow",
-                "writes wait for it, and leaders are lost",
+                "high fsync latency delays writes and can cause leader elections",
                 "graft help slow"
             );
         }
@@ -194,9 +196,10 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 vitals.CertificateExpires <= vitals.Clock,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"the certificate of {node.Called} ends on {vitals.CertificateExpires:yyyy-MM-dd}"
+                    $"the certificate of {node.Called} expires on {vitals.CertificateExpires:yyyy-MM-dd}"
                 ),
-                "from then on nobody can connect to it; put new files in the place of the old ones",
+                "clients and other nodes can't connect to a node with an expired certificate; "
+                    + "replace the certificate files",
                 "graft help security"
             );
         }
@@ -230,8 +233,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 "elections",
                 IsError: false,
-                "the leader changes often",
-                "writes wait for each election",
+                "the leader is changing frequently",
+                "writes are blocked during each election",
                 "graft help slow"
             );
         }
@@ -249,8 +252,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 "versions",
                 IsError: false,
-                $"nodes run different versions: {string.Join(", ", versions)}",
-                "fine while you update them one by one; finish the update"
+                $"nodes are running different versions: {string.Join(", ", versions)}",
+                "this is expected during a rolling upgrade; finish upgrading the remaining nodes"
             );
         }
 
@@ -267,19 +270,20 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 "archives",
                 IsError: false,
                 archives.Contains("", StringComparer.Ordinal)
-                    ? "some nodes don't archive their writes"
-                    : $"nodes have different archives: {string.Join(", ", archives)}",
-                "whichever node leads archives the writes; start all of them with the same --archive"
+                    ? "archiving is not configured on some nodes"
+                    : $"nodes use different archives: {string.Join(", ", archives)}",
+                "only the current leader archives writes, so start all nodes with the same --archive"
             );
         }
 
-        if (archives.Any(static place => place.Length > 0))
+        if (archives.Any(static location => location.Length > 0))
         {
             // An archive provides point-in-time recovery, so no backup alarm is needed.
             yield break;
         }
 
-        // Each node knows only of its own backups, so a node that is down may know of a newer one.
+        // Each node records only the backups taken from that node, so a node that is down may have a newer one on
+        // record.
         DateTimeOffset? backup = reports.Max(static report => report.Vitals?.BackupAt);
         DateTimeOffset? oldest = backup ?? timeline.Begin;
         if (areAllHere && reports.Count > 0 && now - oldest > BackupAgeMax)
@@ -287,8 +291,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 "backup",
                 IsError: false,
-                backup is null ? "no node knows of a backup" : "the last backup is older than two days",
-                "copies on other nodes don't help if a table is deleted by mistake",
+                backup is null ? "no node has a record of a backup" : "the last backup is more than two days old",
+                "replication doesn't protect against mistakes such as dropping a table",
                 $"graft backup FILE{Here}"
             );
         }

@@ -6,7 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// This node's view of the cluster. Only the members documented to do so contact other nodes, and they don't wait long.
+/// This node's view of the cluster. A method contacts other nodes only if documented to do so, and then with a short
+/// timeout.
 /// </summary>
 internal sealed class ClusterView
 {
@@ -50,7 +51,7 @@ internal sealed class ClusterView
     internal ClusterAlarms Alarms { get; }
 
     /// <summary>
-    /// A message that the nodes this one was configured to join belong to another cluster. Empty if none do.
+    /// A warning that the nodes in this node's join list belong to another cluster. Empty if none of them does.
     /// </summary>
     internal string OtherCluster
     {
@@ -87,14 +88,14 @@ internal sealed class ClusterView
         return true;
     }
 
-    /// <summary>Returns a node's address, or null if it is unknown.</summary>
+    /// <summary>Returns a node's address, or null if unknown.</summary>
     internal NodeAddress? Find(GroupStatus status, NodeId node) =>
         node == Node.Id ? Address
         : status.Peers.FirstOrDefault(peer => peer.Node == node) is { } peer ? peer.Link?.Address ?? peer.Address
         : null;
 
     /// <summary>
-    /// Queries the leader for its view of the members. Returns null if no leader is known or it doesn't respond
+    /// Queries the leader's view of the members. Returns null if no leader is known or the leader doesn't respond
     /// promptly.
     /// </summary>
     /// <remarks>
@@ -124,7 +125,7 @@ internal sealed class ClusterView
     /// <summary>Resolves a node id or a member's address to a node id.</summary>
     /// <returns>The id, or null if the string is neither.</returns>
     /// <exception cref="RequestRefusedException">
-    /// Several members share the address, such as a lost node and its replacement.
+    /// Several members share the address, such as a lost node and the node that replaces it.
     /// </exception>
     internal NodeId? Parse(GroupStatus status, string text)
     {
@@ -148,7 +149,7 @@ internal sealed class ClusterView
                 found = found is null
                     ? member.Id
                     : throw new RequestRefusedException(
-                        $"{text} is the address of {found} and of {member.Id}; say which by its id"
+                        $"{text} is the address of both {found} and {member.Id}; specify the node ID instead"
                     );
             }
         }
@@ -157,7 +158,8 @@ internal sealed class ClusterView
     }
 
     /// <summary>
-    /// Whether a member is reachable from here. This node always is, and another one is while its link is up.
+    /// Whether a member is reachable from here. This node always is. Another node is reachable while the link is
+    /// connected.
     /// </summary>
     internal bool IsReachable(GroupStatus status, NodeId node) =>
         node == Node.Id || status.Peers.FirstOrDefault(peer => peer.Node == node)?.Link is { IsConnected: true };

@@ -5,7 +5,7 @@ namespace Graft.Server;
 /// <summary>Caches the leader's view of the members, with one query shared by all callers. Thread-safe.</summary>
 /// <remarks>
 /// Followers don't normally contact each other, so a follower doesn't know whether the others are up. If the leader has
-/// just died, callers aren't blocked and get its last response.
+/// just died, callers get the cached view instead of blocking.
 /// </remarks>
 internal sealed class LeaderView(ClusterView cluster)
 {
@@ -23,7 +23,7 @@ internal sealed class LeaderView(ClusterView cluster)
     private MembersView? _last;
     private long _at;
 
-    /// <summary>Returns the leader's view, or null if there is no leader or it hasn't responded yet.</summary>
+    /// <summary>Returns the leader's view, or null if no leader is known or the leader hasn't responded yet.</summary>
     internal async ValueTask<MembersView?> GetAsync()
     {
         if (cluster.Group.Leader is not { } leader)
@@ -36,17 +36,17 @@ internal sealed class LeaderView(ClusterView cluster)
             return fresh;
         }
 
-        Task asking;
+        Task refresh;
         lock (_gate)
         {
-            // The query is shared, so the first caller must not be able to cancel it.
-            asking = _refresh = _refresh.IsCompleted ? RefreshAsync() : _refresh;
+            // The query is shared, so don't tie it to the first caller's cancellation token.
+            refresh = _refresh = _refresh.IsCompleted ? RefreshAsync() : _refresh;
         }
 
-        // Wait for the first view from a new leader: without it, the other members would appear to be down.
+        // Wait for the first view from a new leader. Otherwise the other members would appear to be down.
         MembersView? earlier = Find(leader, AgeMax);
         bool isWaitedFor = earlier is null && !cluster.Group.HasLeaderRole;
-        await (isWaitedFor ? asking : Task.WhenAny(asking, Task.Delay(WaitTimeout, CancellationToken.None)));
+        await (isWaitedFor ? refresh : Task.WhenAny(refresh, Task.Delay(WaitTimeout, CancellationToken.None)));
         return Find(leader, AgeMax) ?? earlier;
     }
 

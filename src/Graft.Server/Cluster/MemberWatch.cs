@@ -38,7 +38,7 @@ internal sealed class MemberWatch(ClusterView cluster)
         }
     }
 
-    /// <summary>Returns a member's name, or null if it has none or hasn't announced it yet.</summary>
+    /// <summary>Returns a member's name, or null if the member hasn't announced one.</summary>
     internal static string? NameOf(NodeId node, IReadOnlyList<MemberReport> reports)
     {
         foreach (MemberReport report in reports)
@@ -69,7 +69,8 @@ internal sealed class MemberWatch(ClusterView cluster)
                 _last = reports;
             }
         }
-        catch (Exception ended) when (ended is GraftException or ArgumentException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is GraftException or ArgumentException or OperationCanceledException)
         {
             // The node is stopping.
         }

@@ -6,7 +6,7 @@ namespace Graft.Server;
 /// This node's event history, kept in memory and in a small file that survives restarts. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The file isn't fsynced. Its last lines may be lost in a power failure, and nothing depends on them.
+/// The file isn't fsynced. A power failure may lose the last lines, but nothing depends on them.
 /// </remarks>
 internal sealed class Timeline
 {
@@ -14,7 +14,7 @@ internal sealed class Timeline
 
     private const string Name = "timeline.jsonl";
 
-    // The file is rewritten when it reaches twice this many events, so it stays under a megabyte.
+    // The file is rewritten at twice this many events, which keeps the size under a megabyte.
     private const int KeptMax = 4000;
 
     private readonly Lock _gate = new();
@@ -28,7 +28,7 @@ internal sealed class Timeline
     internal Timeline(TimeProvider time)
     {
         _time = time;
-        Add(Started, "the node was started");
+        Add(Started, "the node started");
     }
 
     /// <summary>The time of the oldest retained event.</summary>
@@ -47,8 +47,8 @@ internal sealed class Timeline
     internal Task Next => Volatile.Read(ref _next).Task;
 
     /// <summary>
-    /// Loads the timeline file in a directory and appends to it from now on. The process must already have exclusive
-    /// use of the directory.
+    /// Loads the timeline file in a directory and appends all later events to that file. The process must already have
+    /// exclusive use of the directory.
     /// </summary>
     internal void Open(string directory)
     {
@@ -85,14 +85,14 @@ internal sealed class Timeline
         lock (_gate)
         {
             DateTimeOffset now = _time.GetUtcNow();
-            var happened = new TimelineEvent(_last + 1, now, kind, text)
+            var timelineEvent = new TimelineEvent(_last + 1, now, kind, text)
             {
                 Term = term,
                 Leader = leader,
                 Previous = now - after,
             };
-            Keep(happened);
-            Attempt(path => Write(path, happened));
+            Keep(timelineEvent);
+            Attempt(path => Write(path, timelineEvent));
         }
 
         Interlocked.Exchange(ref _next, NewSignal()).TrySetResult();
@@ -107,7 +107,9 @@ internal sealed class Timeline
         }
     }
 
-    /// <summary>Records that this node is alive, so that a restart after a crash can report when it last was.</summary>
+    /// <summary>
+    /// Records that this node is alive, so that a restart after a crash can report when the node was last running.
+    /// </summary>
     internal void Beat() => Attempt(path => File.SetLastWriteTimeUtc(path, _time.GetUtcNow().UtcDateTime));
 
     // Returns the file's modification time, which is when the previous run was last known to be alive.
@@ -132,23 +134,23 @@ internal sealed class Timeline
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private static string LineOf(TimelineEvent happened) => $"{happened.ToJson().ToJsonString()}\n";
+    private static string LineOf(TimelineEvent timelineEvent) => $"{timelineEvent.ToJson().ToJsonString()}\n";
 
-    private void Keep(TimelineEvent happened)
+    private void Keep(TimelineEvent timelineEvent)
     {
-        _last = Math.Max(_last, happened.Id);
-        _events.Enqueue(happened);
+        _last = Math.Max(_last, timelineEvent.Id);
+        _events.Enqueue(timelineEvent);
         if (_events.Count > KeptMax)
         {
             _events.Dequeue();
         }
     }
 
-    private void Write(string path, TimelineEvent happened)
+    private void Write(string path, TimelineEvent timelineEvent)
     {
         if (++_lines < 2 * KeptMax)
         {
-            File.AppendAllText(path, LineOf(happened));
+            File.AppendAllText(path, LineOf(timelineEvent));
             return;
         }
 
@@ -158,9 +160,9 @@ internal sealed class Timeline
             all.Append(LineOf(each));
         }
 
-        string whole = $"{path}.new";
-        File.WriteAllText(whole, all.ToString());
-        File.Move(whole, path, overwrite: true);
+        string temporaryPath = $"{path}.new";
+        File.WriteAllText(temporaryPath, all.ToString());
+        File.Move(temporaryPath, path, overwrite: true);
         _lines = _events.Count;
     }
 
@@ -173,7 +175,7 @@ internal sealed class Timeline
                 use(_path);
             }
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // The disk may be full. The event stays in memory until the node exits.
         }

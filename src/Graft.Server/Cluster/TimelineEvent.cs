@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace Graft.Server;
 
 /// <summary>An event in this node's history.</summary>
-/// <param name="Id">Its sequence number, one more than the previous event's.</param>
-/// <param name="Time">When it happened, by this node's clock.</param>
+/// <param name="Id">The sequence number, one more than the previous event's.</param>
+/// <param name="Time">When the event happened, by this node's clock.</param>
 /// <param name="Kind">A keyword such as <c>leader</c>, <c>election</c> or <c>lost</c>.</param>
 /// <param name="Text">A human-readable description.</param>
 internal sealed record TimelineEvent(long Id, DateTimeOffset Time, string Kind, string Text)
@@ -18,7 +18,8 @@ internal sealed record TimelineEvent(long Id, DateTimeOffset Time, string Kind, 
     internal string? Leader { get; init; }
 
     /// <summary>
-    /// For a start, when the node was last alive before it. For a lost leader, when the leader was last heard from.
+    /// For a start event, when the previous run of the node was last alive. For a lost leader, when the leader was last
+    /// heard from.
     /// </summary>
     internal DateTimeOffset? Previous { get; init; }
 
@@ -68,8 +69,8 @@ internal sealed record TimelineEvent(long Id, DateTimeOffset Time, string Kind, 
                 Previous = root.TryGetProperty("previous", out JsonElement last) ? last.GetDateTimeOffset() : null,
             };
         }
-        catch (Exception torn)
-            when (torn is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (Exception exception)
+            when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             return null;
         }

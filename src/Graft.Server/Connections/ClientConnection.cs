@@ -4,11 +4,11 @@ using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
-/// <summary>A client connection, or one not yet identified as a node's.</summary>
-/// <param name="place">The client's address bucket, from <see cref="LoginThrottle.AddressKeyOf"/>.</param>
+/// <summary>A client connection, or a connection that hasn't yet been identified as coming from a node.</summary>
+/// <param name="addressKey">The client's address bucket, from <see cref="LoginThrottle.AddressKeyOf"/>.</param>
 /// <param name="connection">The connection.</param>
 /// <param name="leave">Called once the connection is known to use the node protocol.</param>
-internal sealed class ClientConnection(string place, ConnectionContext connection, Action<ClientConnection> leave)
+internal sealed class ClientConnection(string addressKey, ConnectionContext connection, Action<ClientConnection> leave)
 {
     private const int Closed = -1;
 
@@ -17,7 +17,7 @@ internal sealed class ClientConnection(string place, ConnectionContext connectio
     private int _requests;
     private int _settled;
 
-    internal string AddressKey => place;
+    internal string AddressKey => addressKey;
 
     /// <summary>Whether any request on this connection has authenticated, or needed no authentication.</summary>
     internal bool HasAuthenticated { get; private set; }
@@ -33,9 +33,9 @@ internal sealed class ClientConnection(string place, ConnectionContext connectio
 
     /// <summary>Returns the connection that a request arrived on, or null in a test that has none.</summary>
     internal static ClientConnection? Of(HttpContext request) =>
-        request.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(typeof(ClientConnection), out object? guest)
+        request.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(typeof(ClientConnection), out object? client)
         == true
-            ? (ClientConnection?)guest
+            ? (ClientConnection?)client
             : null;
 
     internal void Attach() => connection.Items[typeof(ClientConnection)] = this;
@@ -78,7 +78,9 @@ internal sealed class ClientConnection(string place, ConnectionContext connectio
     /// <summary>Records that an admitted request has completed.</summary>
     internal void Dismiss() => Interlocked.Decrement(ref _admitted);
 
-    /// <summary>Stops tracking the connection as a client's, because it uses the node protocol.</summary>
+    /// <summary>
+    /// Stops tracking the connection as a client connection. Called when the node protocol is detected.
+    /// </summary>
     internal void BecomeNode() => leave(this);
 
     /// <summary>Closes the connection unless an authenticated request is in progress.</summary>

@@ -7,17 +7,19 @@ namespace Graft.Server;
 /// Limits HTTP client connections and not yet classified connections, in total and per client address.
 /// </summary>
 /// <remarks>
-/// When the limit is reached, or one address holds three quarters of it, a new connection evicts an existing one:
-/// preferably one that has never authenticated, whatever it is doing, and otherwise an idle one. In both cases the
-/// victim is the oldest from the address that has the most. So neither unauthenticated clients nor many clients at one
-/// address can lock others out.
+/// When the limit is reached, or one address holds three quarters of the limit, a new connection evicts an existing
+/// one: preferably a connection that has never authenticated, even a busy one, and otherwise an idle connection. In
+/// both cases the victim is the oldest such connection from the address that has the most. So neither unauthenticated
+/// clients nor many clients at one address can lock others out.
 /// <para>
-/// An evicted connection holds its file descriptor until a thread has finished closing it, which can take a while on a
-/// busy machine. The accept loop must therefore await <see cref="WaitAsync"/> before each accept.
+/// An evicted connection holds a file descriptor until a thread has finished closing the socket, which can take a while
+/// on a busy machine. The accept loop must therefore await <see cref="WaitAsync"/> before each accept.
 /// </para>
 /// </remarks>
 /// <param name="max">The connection limit.</param>
-/// <param name="unsettled">Extra sockets allowed while they are closing or not yet admitted.</param>
+/// <param name="unsettled">
+/// The number of extra sockets allowed for connections that are closing or not yet admitted.
+/// </param>
 #pragma warning disable CA1001 // The semaphore has no wait handle, and connections may outlive the server.
 internal sealed class ConnectionLimiter(int max, int unsettled)
 #pragma warning restore CA1001
@@ -37,83 +39,89 @@ internal sealed class ConnectionLimiter(int max, int unsettled)
     /// <summary>Releases the slot of a connection that closed, wasn't accepted, or was handed to the node.</summary>
     internal void Release() => _files.Release();
 
-    /// <summary>Serves a connection until it closes. Aborts it if it can't be admitted.</summary>
+    /// <summary>Serves a connection until it closes. A connection that can't be admitted is aborted.</summary>
     internal async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        var guest = new ClientConnection(
+        var client = new ClientConnection(
             LoginThrottle.AddressKeyOf((connection.RemoteEndPoint as IPEndPoint)?.Address),
             connection,
             Leave
         );
         try
         {
-            if (!TryEnter(guest))
+            if (!TryEnter(client))
             {
                 connection.Abort();
                 return;
             }
 
-            guest.Attach();
+            client.Attach();
             await next(connection);
         }
         finally
         {
-            Leave(guest);
+            Leave(client);
             Release();
         }
     }
 
     /// <summary>Admits a connection, evicting another if necessary.</summary>
-    internal bool TryEnter(ClientConnection guest)
+    internal bool TryEnter(ClientConnection client)
     {
         lock (_gate)
         {
-            List<ClientConnection> neighbours = _byAddress.GetValueOrDefault(guest.AddressKey) ?? [];
-            if (_count >= max || neighbours.Count >= _maxPerAddress)
+            List<ClientConnection> sameAddress = _byAddress.GetValueOrDefault(client.AddressKey) ?? [];
+            if (_count >= max || sameAddress.Count >= _maxPerAddress)
             {
-                IEnumerable<List<ClientConnection>> crowd =
-                    neighbours.Count >= _maxPerAddress ? [neighbours] : _byAddress.Values;
+                IEnumerable<List<ClientConnection>> candidates =
+                    sameAddress.Count >= _maxPerAddress ? [sameAddress] : _byAddress.Values;
                 if (
-                    (Evict(crowd, static other => !other.HasAuthenticated) ?? Evict(crowd, static _ => true))
-                    is not { } displaced
+                    (Evict(candidates, static other => !other.HasAuthenticated) ?? Evict(candidates, static _ => true))
+                    is not { } evicted
                 )
                 {
                     return false;
                 }
 
-                Remove_NeedsLock(displaced);
+                Remove_NeedsLock(evicted);
             }
 
-            // The eviction may have emptied this list and removed it from the dictionary.
-            _byAddress.TryAdd(guest.AddressKey, neighbours);
-            neighbours.Add(guest);
+            // The eviction may have emptied this list and removed the dictionary entry.
+            _byAddress.TryAdd(client.AddressKey, sameAddress);
+            sameAddress.Add(client);
             _count++;
             return true;
         }
     }
 
-    /// <summary>Removes a connection that has closed or turned out to be a node's.</summary>
-    internal void Leave(ClientConnection guest)
+    /// <summary>Removes a connection that has closed or turned out to come from a node.</summary>
+    internal void Leave(ClientConnection client)
     {
         lock (_gate)
         {
-            Remove_NeedsLock(guest);
+            Remove_NeedsLock(client);
         }
     }
 
     private static ClientConnection? Evict(
-        IEnumerable<List<ClientConnection>> crowd,
-        Func<ClientConnection, bool> isOfKind
-    ) => crowd.MaxBy(place => place.Count(isOfKind))?.Find(other => isOfKind(other) && other.TryClose());
+        IEnumerable<List<ClientConnection>> candidates,
+        Func<ClientConnection, bool> isEvictable
+    ) =>
+        candidates
+            .MaxBy(connections => connections.Count(isEvictable))
+            ?.Find(other => isEvictable(other) && other.TryClose());
 
-    private void Remove_NeedsLock(ClientConnection guest)
+    private void Remove_NeedsLock(ClientConnection client)
     {
-        if (_byAddress.TryGetValue(guest.AddressKey, out List<ClientConnection>? place) && place.Remove(guest))
+        if (
+            _byAddress.TryGetValue(client.AddressKey, out List<ClientConnection>? connections)
+            && connections.Remove(client)
+        )
         {
             _count--;
-            if (place.Count == 0)
+            if (connections.Count == 0)
             {
-                _byAddress.Remove(guest.AddressKey);
+                _byAddress.Remove(client.AddressKey);
             }
         }
     }

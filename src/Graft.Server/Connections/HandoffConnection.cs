@@ -7,7 +7,7 @@ namespace Graft.Server;
 
 /// <summary>
 /// A connection that one web server endpoint hands off to another. The first endpoint waits until the second has
-/// finished with it.
+/// finished serving the connection.
 /// </summary>
 internal sealed class HandoffConnection(ConnectionContext connection) : ConnectionContext
 {
@@ -21,7 +21,7 @@ internal sealed class HandoffConnection(ConnectionContext connection) : Connecti
         set => connection.ConnectionId = value;
     }
 
-    // A separate collection, because the second endpoint sets features of its own and the first still needs the
+    // A separate collection, because the second endpoint replaces some features and the first endpoint still needs the
     // originals.
     public override IFeatureCollection Features { get; } = new FeatureCollection(connection.Features);
 
@@ -57,7 +57,7 @@ internal sealed class HandoffConnection(ConnectionContext connection) : Connecti
 
     public override void Abort(ConnectionAbortedException abortReason) => connection.Abort(abortReason);
 
-    // The first endpoint owns the underlying connection and disposes of it.
+    // The first endpoint owns and disposes of the underlying connection.
     public override ValueTask DisposeAsync()
     {
         _ended.TrySetResult();

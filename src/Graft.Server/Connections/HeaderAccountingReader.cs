@@ -10,16 +10,16 @@ namespace Graft.Server;
 /// may contain a SQL statement.
 /// </summary>
 /// <remarks>
-/// Small headers are always accepted. The reader is its own <see cref="IValueTaskSource"/> to avoid an extra async
-/// method per request.
+/// Small headers are always accepted. The reader implements <see cref="IValueTaskSource"/> directly to avoid an extra
+/// async method per request.
 /// </remarks>
 /// <param name="connection">The connection, after TLS decryption if TLS is used.</param>
-/// <param name="guest">Reports whether a request is being served.</param>
-/// <param name="heads">The memory budget that all connections share.</param>
+/// <param name="client">Reports whether a request is being served.</param>
+/// <param name="budget">The memory budget that all connections share.</param>
 internal sealed class HeaderAccountingReader(
     ConnectionContext connection,
-    ClientConnection guest,
-    HeaderMemoryBudget heads
+    ClientConnection client,
+    HeaderMemoryBudget budget
 ) : PipeReader, IValueTaskSource<ReadResult>
 {
     /// <summary>Headers up to this size aren't counted.</summary>
@@ -27,7 +27,9 @@ internal sealed class HeaderAccountingReader(
 
     private readonly PipeReader _bytes = connection.Transport.Input;
     private readonly HeaderMemoryBudget.Head _head = new(() =>
-        connection.Abort(new ConnectionAbortedException("Too many long heads of requests are on their way."))
+        connection.Abort(
+            new ConnectionAbortedException("Too many unauthenticated requests with large headers are in progress.")
+        )
     );
 
     private ReadOnlySequence<byte> _seen;
@@ -43,13 +45,13 @@ internal sealed class HeaderAccountingReader(
     /// <summary>Serves a connection with header accounting from this point on.</summary>
     internal static async Task ServeAsync(
         ConnectionContext connection,
-        HeaderMemoryBudget heads,
+        HeaderMemoryBudget budget,
         ConnectionDelegate next
     )
     {
         if (
             !connection.Items.TryGetValue(typeof(ClientConnection), out object? item)
-            || item is not ClientConnection guest
+            || item is not ClientConnection client
         )
         {
             await next(connection);
@@ -57,7 +59,7 @@ internal sealed class HeaderAccountingReader(
         }
 
         IDuplexPipe transport = connection.Transport;
-        var reader = new HeaderAccountingReader(connection, guest, heads);
+        var reader = new HeaderAccountingReader(connection, client, budget);
         connection.Transport = new Counted(reader, transport.Output);
         try
         {
@@ -123,14 +125,14 @@ internal sealed class HeaderAccountingReader(
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         ResetIfSettled();
-        if (!guest.IsServed && !_seen.IsEmpty)
+        if (!client.IsServed && !_seen.IsEmpty)
         {
             long taken = _seen.Slice(0, consumed).Length;
             _taken += taken;
 
             // Cap the count at the header limit: further bytes belong to an unread body, which is discarded.
-            long most = (guest.Requests + 1L) * RequestLimits.HeadBytesMax;
-            long bytes = Math.Min(most, _taken + _seen.Length - taken);
+            long maxBytes = (client.Requests + 1L) * RequestLimits.HeadBytesMax;
+            long bytes = Math.Min(maxBytes, _taken + _seen.Length - taken);
             Hold(bytes > ShortBytes ? bytes : 0);
         }
 
@@ -145,15 +147,15 @@ internal sealed class HeaderAccountingReader(
     // Resets the count when the earlier bytes belong to a request that was admitted or has completed.
     private void ResetIfSettled()
     {
-        if (_settled != guest.Settled)
+        if (_settled != client.Settled)
         {
-            (_settled, _taken) = (guest.Settled, 0);
+            (_settled, _taken) = (client.Settled, 0);
             Hold(0);
         }
     }
 
     // Rounds up so that the reservation grows in steps. Bytes arrive a few kilobytes at a time.
-    private void Hold(long bytes) => heads.Hold(_head, (bytes + ShortBytes - 1) / ShortBytes * ShortBytes);
+    private void Hold(long bytes) => budget.Hold(_head, (bytes + ShortBytes - 1) / ShortBytes * ShortBytes);
 
     private sealed record Counted(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

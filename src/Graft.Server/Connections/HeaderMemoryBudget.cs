@@ -4,10 +4,10 @@ namespace Graft.Server;
 /// The memory budget, shared by all connections, for large headers of requests that aren't authenticated yet.
 /// </summary>
 /// <remarks>
-/// A legitimate client sends its headers at once and is authenticated at once. So when the budget is exhausted, the
-/// connection whose headers began first is closed, since it is presumably holding memory on purpose. Its memory is only
-/// freed once it has finished closing. While many connections are still closing, the one that requests more memory is
-/// closed instead.
+/// A legitimate client sends all headers at once and is authenticated immediately. So when the budget is exhausted, the
+/// connection whose headers began first is presumed to hold memory on purpose and is closed. That memory is freed only
+/// after the connection has finished closing. While many connections are still closing, the connection that requests
+/// more memory is closed instead.
 /// </remarks>
 /// <param name="max">The budget, in bytes.</param>
 internal sealed class HeaderMemoryBudget(long max)
@@ -23,11 +23,11 @@ internal sealed class HeaderMemoryBudget(long max)
     {
         if (bytes == 0 && head.Bytes == 0)
         {
-            // The common case. The entry isn't in the list, so no other thread accesses it.
+            // The common case. The entry isn't in the list, so no lock is needed.
             return;
         }
 
-        List<Head> displaced = [];
+        List<Head> evicted = [];
         lock (_gate)
         {
             if (head.IsOver && bytes == 0)
@@ -59,11 +59,11 @@ internal sealed class HeaderMemoryBudget(long max)
                 _free += last.Bytes;
                 _ending += last.Bytes;
                 last.IsOver = true;
-                displaced.Add(last);
+                evicted.Add(last);
             }
         }
 
-        displaced.ForEach(static head => head.End());
+        evicted.ForEach(static head => head.End());
     }
 
     /// <summary>One connection's share of the budget.</summary>

@@ -15,30 +15,31 @@ namespace Graft.Server;
 /// are read by <see cref="SocketNetwork"/>, which wakes fewer threads per message.
 /// </summary>
 /// <remarks>
-/// A connection that sends nothing at first goes to the web server, which has limits for such connections. If it later
-/// turns out to be from a node, it is still served (see <see cref="SharedPort"/>).
+/// A connection that sends nothing at first goes to the web server, which has limits for such connections. A node that
+/// sends data late is still served (see <see cref="SharedPort"/>).
 /// </remarks>
 /// <param name="port">Receives the node connections.</param>
 /// <param name="pools">Supplies the web server's memory pool.</param>
-/// <param name="guests">Signals when another connection may be accepted.</param>
+/// <param name="limiter">Signals when another connection may be accepted.</param>
 /// <param name="isQuiet">Returns whether few requests are in progress.</param>
 internal sealed class MultiplexingListener(
     SharedPort port,
     IMemoryPoolFactory<byte> pools,
-    ConnectionLimiter guests,
+    ConnectionLimiter limiter,
     Func<bool> isQuiet
 ) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const int Backlog = 512;
 
-    // A polled connection serves each request on the thread that read it, which saves about six thread wake-ups. With
-    // many connections the web server's own threads are awake anyway, and its way of reading is cheaper.
+    // A polled connection serves each request on the thread that read the request, which saves about six thread
+    // wake-ups. With many connections the web server's threads are awake anyway, and the web server's own transport is
+    // cheaper.
     private const int PolledMax = 8;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    // TCP_DEFER_ACCEPT, see tcp(7): a connection is accepted once it has sent data or has been silent for about a
-    // second.
+    // TCP_DEFER_ACCEPT, see tcp(7): a connection is accepted when the first data arrives, or after about a second of
+    // silence.
     private const int Tcp = 6;
     private const int DeferAccept = 9;
 
@@ -51,10 +52,10 @@ internal sealed class MultiplexingListener(
         {
             socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
         }
-        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
             // Translate to the exception type that the web server recognizes.
-            throw new AddressInUseException(taken.Message, taken);
+            throw new AddressInUseException(exception.Message, exception);
         }
 
         try
@@ -66,7 +67,7 @@ internal sealed class MultiplexingListener(
 
             socket.Listen(Backlog);
             return ValueTask.FromResult<IConnectionListener>(
-                new Listener(socket, port, pools.Create(), guests, isQuiet)
+                new Listener(socket, port, pools.Create(), limiter, isQuiet)
             );
         }
         catch
@@ -76,8 +77,8 @@ internal sealed class MultiplexingListener(
         }
     }
 
-    // The connection context that the web server creates from a socket has no memory pool of its own, and the shared
-    // pool would give it empty blocks.
+    // The connection context that the web server creates from a socket has no memory pool, and the shared pool would
+    // return empty blocks.
     private sealed class Memory(MemoryPool<byte> pool) : IMemoryPoolFeature
     {
         public MemoryPool<byte> MemoryPool => pool;
@@ -99,7 +100,7 @@ internal sealed class MultiplexingListener(
 
         private readonly Channel<ConnectionContext> _arrived = Channel.CreateUnbounded<ConnectionContext>();
         private readonly Memory _memory;
-        private readonly ConnectionLimiter _guests;
+        private readonly ConnectionLimiter _limiter;
         private readonly Func<bool> _isQuiet;
         private readonly CancellationTokenSource _closing = new();
         private int _polled;
@@ -109,11 +110,11 @@ internal sealed class MultiplexingListener(
             Socket socket,
             SharedPort port,
             MemoryPool<byte> pool,
-            ConnectionLimiter guests,
+            ConnectionLimiter limiter,
             Func<bool> isQuiet
         )
         {
-            (_socket, _port, _memory, _guests, _isQuiet) = (socket, port, new Memory(pool), guests, isQuiet);
+            (_socket, _port, _memory, _limiter, _isQuiet) = (socket, port, new Memory(pool), limiter, isQuiet);
             EndPoint = socket.LocalEndPoint!;
             _loop = ListenAsync();
         }
@@ -153,10 +154,10 @@ internal sealed class MultiplexingListener(
             {
                 while (true)
                 {
-                    await _guests.WaitAsync(_closing.Token);
+                    await _limiter.WaitAsync(_closing.Token);
                     if (!await TryAcceptAsync())
                     {
-                        _guests.Release();
+                        _limiter.Release();
                     }
                 }
             }
@@ -187,13 +188,13 @@ internal sealed class MultiplexingListener(
                 accepted!.Dispose();
                 return false;
             }
-            catch (SocketException gone)
-                when (gone.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
+            catch (SocketException exception)
+                when (exception.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
             {
                 // The client disconnected before the connection was accepted.
                 return false;
             }
-#pragma warning disable CA1031 // Nothing awaits this loop, and if it died no client would be served.
+#pragma warning disable CA1031 // Nothing awaits this loop, and an escaped exception would stop all accepts.
             catch (Exception failure) when (!IsClosed(failure))
 #pragma warning restore CA1031
             {

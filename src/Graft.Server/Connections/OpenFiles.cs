@@ -17,16 +17,16 @@ internal static partial class OpenFiles
     private const ulong Assemblies = 400;
 
     /// <summary>Returns the limit for one kind of connection.</summary>
-    /// <param name="most">The limit if descriptors were unlimited.</param>
+    /// <param name="max">The limit if descriptors were unlimited.</param>
     /// <param name="part">
     /// The divisor: these connections may use 1/<c>part</c> of the descriptors that the assemblies leave free.
     /// </param>
-    internal static int Share(int most, int part) => Share(most, part, FindLimit());
+    internal static int Share(int max, int part) => Share(max, part, FindLimit());
 
-    internal static int Share(int most, int part, ulong limit)
+    internal static int Share(int max, int part, ulong limit)
     {
         ulong left = Math.Max(limit / 4, limit - Math.Min(limit, Assemblies));
-        return (int)Math.Clamp(left / (ulong)part, 1, (ulong)most);
+        return (int)Math.Clamp(left / (ulong)part, 1, (ulong)max);
     }
 
     private static ulong FindLimit()

@@ -3,42 +3,42 @@ using System.Net;
 namespace Graft.Server;
 
 /// <summary>
-/// Logs clients that still connect without TLS while a cluster migrates to it, so the operator knows whom requiring TLS
-/// would lock out.
+/// Logs clients that still connect without TLS while a cluster migrates to TLS, so the operator knows which clients
+/// would be locked out once TLS is required.
 /// </summary>
 /// <param name="time">The clock.</param>
-/// <param name="tell">Receives a log message, at most one per address every ten minutes.</param>
-internal sealed class PlaintextClientTracker(TimeProvider time, Action<string> tell)
+/// <param name="log">Receives a log message, at most one per address every ten minutes.</param>
+internal sealed class PlaintextClientTracker(TimeProvider time, Action<string> log)
 {
     internal static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
 
     // Bounds memory. A client with many addresses only causes more log lines.
-    private const int NamedMax = 256;
+    private const int AddressesMax = 256;
 
-    private readonly Dictionary<IPAddress, long> _named = [];
+    private readonly Dictionary<IPAddress, long> _loggedAt = [];
 
-    internal void Record(EndPoint? guest)
+    internal void Record(EndPoint? remote)
     {
-        if (guest is not IPEndPoint { Address: { } address })
+        if (remote is not IPEndPoint { Address: { } address })
         {
             return;
         }
 
-        lock (_named)
+        lock (_loggedAt)
         {
-            if (_named.TryGetValue(address, out long at) && time.GetElapsedTime(at) < Interval)
+            if (_loggedAt.TryGetValue(address, out long at) && time.GetElapsedTime(at) < Interval)
             {
                 return;
             }
 
-            if (_named.Count >= NamedMax)
+            if (_loggedAt.Count >= AddressesMax)
             {
-                _named.Clear();
+                _loggedAt.Clear();
             }
 
-            _named[address] = time.GetTimestamp();
+            _loggedAt[address] = time.GetTimestamp();
         }
 
-        tell($"{address} has connected without TLS, which it can't any more once this node requires it.");
+        log($"{address} has connected without TLS. Such connections will be rejected once this node requires TLS.");
     }
 }

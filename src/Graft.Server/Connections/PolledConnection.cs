@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Connections;
 namespace Graft.Server;
 
 /// <summary>
-/// A web server connection that serves each request on the thread that waited for it. The web server's own connections
-/// detect a request on one thread and serve it on another.
+/// A web server connection that uses the same thread to wait for a request and to serve the request. The web server's
+/// own connections use one thread to wait and another to serve.
 /// </summary>
 internal sealed class PolledConnection : DefaultConnectionContext
 {
@@ -29,7 +29,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
     private readonly CancellationTokenSource _closed = new();
     private Task _receiving = Task.CompletedTask;
     private Task _sending = Task.CompletedTask;
-    private Exception? _whyClosed;
+    private Exception? _closeReason;
 
     private PolledConnection(Socket socket, Stream bytes, MemoryPool<byte> pool, Action ended)
         : base(Interlocked.Increment(ref _last).ToString("X8", CultureInfo.InvariantCulture))
@@ -69,7 +69,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
         _output.Reader.CancelPendingRead();
     }
 
-    // Called by the web server when it has finished with the connection.
+    // Called when the web server has finished with the connection.
     public override async ValueTask DisposeAsync()
     {
         await _input.Reader.CompleteAsync();
@@ -119,7 +119,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
             lost = new ConnectionResetException(failure.Message, failure);
         }
 
-        await _input.Writer.CompleteAsync(Volatile.Read(ref _whyClosed) ?? lost);
+        await _input.Writer.CompleteAsync(Volatile.Read(ref _closeReason) ?? lost);
 
         try
         {
@@ -184,12 +184,12 @@ internal sealed class PolledConnection : DefaultConnectionContext
         }
     }
 
-    private void Close(Exception? why)
+    private void Close(Exception? reason)
     {
         if (
             Interlocked.CompareExchange(
-                ref _whyClosed,
-                why ?? new ConnectionAbortedException("The connection was closed by this side."),
+                ref _closeReason,
+                reason ?? new ConnectionAbortedException("The connection was closed by the server."),
                 null
             )
             is not null
@@ -203,7 +203,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
             // Shut down gracefully, so that data already sent still arrives.
             _socket.Shutdown(SocketShutdown.Both);
         }
-        catch (Exception gone) when (IsLoss(gone)) { }
+        catch (Exception exception) when (IsLoss(exception)) { }
 
         _bytes.Dispose();
     }

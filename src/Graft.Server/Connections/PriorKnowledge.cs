@@ -8,8 +8,8 @@ namespace Graft.Server;
 
 /// <summary>
 /// Serves HTTP/2 without TLS (prior knowledge), which gRPC needs, on the same port as HTTP/1.1. The web server supports
-/// it only on an HTTP/2-only endpoint, so this class provides such an endpoint without a port and hands it the
-/// connections that start with the HTTP/2 preface.
+/// prior knowledge only on an HTTP/2-only endpoint. So this class provides such an endpoint without a port, and
+/// forwards the connections that start with the HTTP/2 preface to that endpoint.
 /// </summary>
 internal sealed class PriorKnowledge : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
@@ -65,9 +65,9 @@ internal sealed class PriorKnowledge : IConnectionListenerFactory, IConnectionLi
         public override string ToString() => "http2";
     }
 
-    private sealed class Listener(EndPoint place, Channel<ConnectionContext> arrived) : IConnectionListener
+    private sealed class Listener(EndPoint endpoint, Channel<ConnectionContext> arrived) : IConnectionListener
     {
-        public EndPoint EndPoint => place;
+        public EndPoint EndPoint => endpoint;
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
             await arrived.Reader.WaitToReadAsync(cancellationToken)

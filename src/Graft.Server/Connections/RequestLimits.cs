@@ -2,11 +2,11 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Graft.Server;
 
-/// <summary>The limits that the web server applies to a request before any handler sees it.</summary>
+/// <summary>The limits that the web server applies to a request before any handler runs.</summary>
 internal static class RequestLimits
 {
     /// <summary>
-    /// The longest allowed pause in a request body, including before its first byte, since the client may still be
+    /// The longest allowed pause in a request body. Also applies before the first byte, since the client may still be
     /// producing the data.
     /// </summary>
     internal static readonly TimeSpan BodyPauseMax = TimeSpan.FromSeconds(15);
@@ -27,7 +27,7 @@ internal static class RequestLimits
     // connection window.
     private const int StreamReadAheadBytes = 96 * 1024;
 
-    // The web server's default. It is enforced once a body has taken longer than the allowed pause.
+    // The web server's default. Enforced once a body has taken longer than the allowed pause.
     private const double BodyBytesPerSecondMin = 240;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
@@ -44,7 +44,7 @@ internal static class RequestLimits
         limits.Http2.InitialConnectionWindowSize = ReadAheadBytes;
         limits.Http2.InitialStreamWindowSize = StreamReadAheadBytes;
 
-        // Legitimate clients send their headers at once. A slow one is only trying to hold the connection.
+        // Legitimate clients send their headers at once. A slow client is only trying to keep the connection open.
         limits.RequestHeadersTimeout = UnauthenticatedLimits.TimeMax;
     }
 }

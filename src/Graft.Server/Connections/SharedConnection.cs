@@ -5,7 +5,8 @@ using Microsoft.AspNetCore.Connections;
 namespace Graft.Server;
 
 /// <summary>
-/// A connection accepted by the web server and served by the node. The web server waits until it is disposed.
+/// A connection accepted by the web server and served by the node. The web server waits until the node disposes of this
+/// object.
 /// </summary>
 internal sealed class SharedConnection : IConnection
 {

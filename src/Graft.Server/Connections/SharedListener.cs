@@ -3,12 +3,12 @@ using Graft.Network;
 
 namespace Graft.Server;
 
-/// <summary>The listener through which the node receives the connections that the web server accepted for it.</summary>
+/// <summary>The listener through which the node receives native protocol connections from the web server.</summary>
 /// <param name="address">The web server's listen address.</param>
 /// <param name="close">Called when the listener closes.</param>
 internal sealed class SharedListener(NodeAddress address, Action<SharedListener> close) : IListener
 {
-    // Unbounded, because the node accepts each connection immediately and then applies its own limits.
+    // Unbounded, because the node accepts each connection immediately and enforces connection limits afterward.
     private readonly Channel<IConnection> _arrived = Channel.CreateUnbounded<IConnection>();
 
     public NodeAddress Address => address;

@@ -26,14 +26,14 @@ internal sealed class SharedPort : INetwork
         _sockets.ConnectAsync(address, cancellation);
 
     /// <summary>
-    /// Starts receiving connections from the web server, which is already listening and chooses its own address.
+    /// Starts receiving connections from the web server, which is already listening. Doesn't bind to the given address.
     /// </summary>
     public ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation)
     {
         var listener = new SharedListener(address, Close);
         if (Interlocked.CompareExchange(ref _listener, listener, null) is not null)
         {
-            throw new IOException($"{address} is listened on already.");
+            throw new IOException($"Already listening on {address}.");
         }
 
         return ValueTask.FromResult<IListener>(listener);
@@ -48,14 +48,14 @@ internal sealed class SharedPort : INetwork
     internal SslServerAuthenticationOptions ReadServerAuthentication()
     {
         SslServerAuthenticationOptions options = _sockets.ReadServerAuthentication()
-            ?? throw new InvalidOperationException("There are no certificates.");
+            ?? throw new InvalidOperationException("No TLS certificate is configured.");
 
         // Nodes offer none of these protocols and are accepted without ALPN.
         options.ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
         return options;
     }
 
-    /// <summary>Routes a connection to the node or the web server and serves it until it closes.</summary>
+    /// <summary>Routes a connection to the node or the web server. Completes when the connection closes.</summary>
     /// <param name="context">The connection, after TLS decryption if TLS is used.</param>
     /// <param name="http">Serves HTTP connections.</param>
     internal async Task DispatchAsync(ConnectionContext context, ConnectionDelegate http)
@@ -67,9 +67,11 @@ internal sealed class SharedPort : INetwork
         }
         else if (isOurs is true)
         {
-            // The node has its own connection limits, so stop counting this one against those of HTTP clients.
+            // The node enforces separate connection limits, so stop counting this connection as an HTTP client.
             (
-                context.Items.TryGetValue(typeof(ClientConnection), out object? guest) ? (ClientConnection?)guest : null
+                context.Items.TryGetValue(typeof(ClientConnection), out object? client)
+                    ? (ClientConnection?)client
+                    : null
             )?.BecomeNode();
             await ServeNodeAsync(context);
         }
@@ -96,7 +98,7 @@ internal sealed class SharedPort : INetwork
     internal static async Task<bool?> PeekAsync(
         ConnectionContext context,
         int count,
-        Func<ReadOnlySequence<byte>, bool> isIt
+        Func<ReadOnlySequence<byte>, bool> predicate
     )
     {
         using var silence = new CancellationTokenSource(UnauthenticatedLimits.TimeMax);
@@ -107,11 +109,11 @@ internal sealed class SharedPort : INetwork
                 System.IO.Pipelines.ReadResult read = await context.Transport.Input.ReadAsync(silence.Token);
                 ReadOnlySequence<byte> buffer = read.Buffer;
                 bool isEnough = buffer.Length >= count;
-                bool has = isEnough && isIt(buffer);
+                bool matches = isEnough && predicate(buffer);
                 context.Transport.Input.AdvanceTo(buffer.Start, isEnough ? buffer.Start : buffer.End);
                 if (isEnough)
                 {
-                    return has;
+                    return matches;
                 }
 
                 if (read.IsCompleted || read.IsCanceled)
@@ -120,7 +122,7 @@ internal sealed class SharedPort : INetwork
                 }
             }
         }
-        catch (Exception gone) when (gone is IOException or OperationCanceledException)
+        catch (Exception exception) when (exception is IOException or OperationCanceledException)
         {
             return null;
         }

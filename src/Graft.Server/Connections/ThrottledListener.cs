@@ -7,8 +7,8 @@ namespace Graft.Server;
 /// The web server's listener when TLS is on. Accepts no more connections than there are file descriptors for.
 /// </summary>
 /// <param name="sockets">The web server's own listener factory.</param>
-/// <param name="guests">Signals when another connection may be accepted.</param>
-internal sealed class ThrottledListener(IConnectionListenerFactory sockets, ConnectionLimiter guests)
+/// <param name="limiter">Signals when another connection may be accepted.</param>
+internal sealed class ThrottledListener(IConnectionListenerFactory sockets, ConnectionLimiter limiter)
     : IConnectionListenerFactory,
         IConnectionListenerFactorySelector
 {
@@ -17,9 +17,9 @@ internal sealed class ThrottledListener(IConnectionListenerFactory sockets, Conn
     public async ValueTask<IConnectionListener> BindAsync(
         EndPoint endpoint,
         CancellationToken cancellationToken = default
-    ) => new Listener(await sockets.BindAsync(endpoint, cancellationToken), guests);
+    ) => new Listener(await sockets.BindAsync(endpoint, cancellationToken), limiter);
 
-    private sealed class Listener(IConnectionListener inner, ConnectionLimiter guests) : IConnectionListener
+    private sealed class Listener(IConnectionListener inner, ConnectionLimiter limiter) : IConnectionListener
     {
         private readonly CancellationTokenSource _closing = new();
 
@@ -29,7 +29,7 @@ internal sealed class ThrottledListener(IConnectionListenerFactory sockets, Conn
         {
             try
             {
-                await guests.WaitAsync(_closing.Token);
+                await limiter.WaitAsync(_closing.Token);
             }
             catch (OperationCanceledException)
             {

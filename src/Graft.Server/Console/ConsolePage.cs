@@ -26,7 +26,7 @@ internal sealed class ConsolePage(ConsoleFiles files)
         string path = context.Request.Path.Value!;
         if (path == Root)
         {
-            // The page uses relative URLs, so that it also works behind a proxy that adds a path prefix.
+            // The page uses relative URLs so that the console also works behind a proxy that adds a path prefix.
             response.Redirect("ui/", permanent: false);
             return;
         }
@@ -40,7 +40,7 @@ internal sealed class ConsolePage(ConsoleFiles files)
         if (file is null && Path.HasExtension(name))
         {
             response.StatusCode = StatusCodes.Status404NotFound;
-            await HttpText.WriteAsync(context, $"the console has no file {name}");
+            await HttpText.WriteAsync(context, $"console file not found: {name}");
             return;
         }
 

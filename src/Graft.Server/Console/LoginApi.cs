@@ -18,7 +18,7 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
 
     /// <summary>
     /// Returns the current user. An anonymous caller isn't an error, because the console needs to know whether to show
-    /// its login form.
+    /// the login form.
     /// </summary>
     internal async Task ReadAsync(RequestContext exchange) =>
         await RespondAsync(
@@ -30,40 +30,43 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
     /// <summary>Accepts a username and password, a token or a login link, and sets a session cookie.</summary>
     internal async Task BeginAsync(RequestContext exchange)
     {
-        CookieAuthentication open = RequireConsole(exchange);
+        CookieAuthentication cookies = RequireConsole(exchange);
         if (!logins.IsOn)
         {
             await RespondAsync(exchange, Caller.Anybody, null);
             return;
         }
 
-        Dictionary<string, string> said = ReadTexts(await exchange.ReadBodyAsync());
+        Dictionary<string, string> fields = ReadTexts(await exchange.ReadBodyAsync());
         DateTimeOffset? ends = null;
         Caller? caller =
-            said.Count == 1 && said.TryGetValue("link", out string? link) ? TakeLink(link)
-            : said.Count == 1 && said.TryGetValue("token", out string? token)
+            fields.Count == 1 && fields.TryGetValue("link", out string? link) ? TakeLink(link)
+            : fields.Count == 1 && fields.TryGetValue("token", out string? token)
                 ? await logins.IdentifyAsync(exchange.Http, token)
-            : said.Count == 2
-            && said.TryGetValue("name", out string? name)
-            && said.TryGetValue("password", out string? word)
-                ? await logins.IdentifyAsync(exchange.Http, name, word)
-            : throw new RequestRefusedException("the body has name and password, or token, or link");
+            : fields.Count == 2
+            && fields.TryGetValue("name", out string? name)
+            && fields.TryGetValue("password", out string? password)
+                ? await logins.IdentifyAsync(exchange.Http, name, password)
+            : throw new RequestRefusedException(
+                "the request body must contain either name and password, or token, or link"
+            );
         if (caller is null)
         {
             await exchange.RespondAsync(
                 StatusCodes.Status401Unauthorized,
-                said.ContainsKey("link")
-                    ? "this link was used already, or is older than five minutes; graft dashboard makes another one"
-                    : "there is no such login, or it has another password"
+                fields.ContainsKey("link")
+                    ? "this login link has already been used or is more than five minutes old; "
+                        + "run graft dashboard to create a new one"
+                    : "invalid username, password or token"
             );
             return;
         }
 
-        await RespondAsync(exchange, caller, open.Begin(exchange.Http, caller, ends));
+        await RespondAsync(exchange, caller, cookies.Begin(exchange.Http, caller, ends));
 
         Caller? TakeLink(string ticket)
         {
-            (Caller Caller, DateTimeOffset? Ends)? taken = open.RedeemLink(ticket);
+            (Caller Caller, DateTimeOffset? Ends)? taken = cookies.RedeemLink(ticket);
             ends = taken?.Ends;
             return taken?.Caller;
         }
@@ -73,7 +76,7 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
     {
         if (RequireConsole(exchange).End(exchange.Http) is { } ended)
         {
-            await cluster.Node.TellMembersAsync(ended, MemberTimeout, exchange.Aborted);
+            await cluster.Node.NotifyMembersAsync(ended, MemberTimeout, exchange.Aborted);
         }
 
         await RespondAsync(exchange, logins.IsOn ? null : Caller.Anybody, null);
@@ -103,7 +106,7 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
             : (LoginKind.User, exchange.Parameters.Find("user") ?? "");
         if (Encoding.UTF8.GetByteCount(name) > Login.NameBytesMax)
         {
-            throw new RequestRefusedException($"a name has up to {Login.NameBytesMax} bytes");
+            throw new RequestRefusedException($"the name must not be longer than {Login.NameBytesMax} bytes");
         }
 
         exchange.SetHeader("Cache-Control", "no-store");
@@ -128,15 +131,12 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
 
     private CookieAuthentication RequireConsole(RequestContext exchange) =>
         pages is null
-            ? throw new RequestRefusedException(
-                StatusCodes.Status403Forbidden,
-                "the console of this node is switched off"
-            )
+            ? throw new RequestRefusedException(StatusCodes.Status403Forbidden, "the console is disabled on this node")
         : CookieAuthentication.IsOfConsole(exchange.Request) ? pages
         : throw new RequestRefusedException(
             StatusCodes.Status403Forbidden,
-            $"this is for browsers, and needs the header {CookieAuthentication.Header}; "
-                + "others send their login with each request"
+            $"this endpoint is for the browser console and requires the {CookieAuthentication.Header} header; "
+                + "other clients must send credentials with each request"
         );
 
     private Task RespondAsync(RequestContext exchange, Caller? caller, DateTimeOffset? expires)

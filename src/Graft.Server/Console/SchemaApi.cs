@@ -3,7 +3,7 @@ using Graft.Sqlite;
 
 namespace Graft.Server;
 
-/// <summary>Returns the schema as far as the caller may see it, and query plans.</summary>
+/// <summary>Returns query plans, and the parts of the schema that the caller may see.</summary>
 /// <param name="database">The database.</param>
 /// <param name="vitals">Provides the database size.</param>
 internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vitals)
@@ -24,14 +24,14 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
         SqlAnswer answer = await QueryAsync(exchange, SchemaTree.Queries, TimeSpan.FromSeconds(10), user: null);
         if (answer.Results is not [SqlRows, ..])
         {
-            throw new RequestRefusedException($"the schema can't be read: {answer.FirstFailure?.Message}");
+            throw new RequestRefusedException($"failed to read the schema: {answer.FirstFailure?.Message}");
         }
 
         var tree = new SchemaTree(answer, exchange.Caller.Rights);
         if (exchange.Parameters.Has("sizes"))
         {
-            var sizes = new TableSizes(tree.Tables, (questions, time) =>
-                QueryAsync(exchange, questions, time, exchange.Caller.UserOfReads)
+            var sizes = new TableSizes(tree.Tables, (statements, time) =>
+                QueryAsync(exchange, statements, time, exchange.Caller.UserOfReads)
             );
             await sizes.AddAsync();
             tree.Bytes = ((await vitals.ReadAsync()).DatabaseBytes, true);
@@ -47,7 +47,7 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
     internal async Task PlanAsync(RequestContext exchange)
     {
         string sql = JsonTree.ReadOnlyText(await exchange.ReadBodyAsync(), "sql")
-            ?? throw new RequestRefusedException("the body is {\"sql\":\"SELECT …\"}");
+            ?? throw new RequestRefusedException("the request body must be {\"sql\":\"SELECT …\"}");
         SqlDescription description = await database.DescribeAsync(
             new SqlStatement(sql),
             exchange.Caller.UserOfReads,
@@ -63,7 +63,7 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
                     [
                         new SqlStatement(
                             description.IsExplain ? sql : Explain + sql,
-                            [.. description.Parameters.Select(NothingFor)]
+                            [.. description.Parameters.Select(NullParameterFor)]
                         ),
                     ],
                     exchange.Timeout,
@@ -73,14 +73,14 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
     }
 
-    private static SqlParameter NothingFor(string? parameter) =>
+    private static SqlParameter NullParameterFor(string? parameter) =>
         new(parameter is null or ['?', ..] ? null : parameter[1..], SqlValue.Null);
 
     private static JsonObject PlanOf(SqlAnswer answer)
     {
         if (answer.Results.OfType<SqlRows>().FirstOrDefault() is not { Columns.Count: 4 } rows)
         {
-            return new JsonObject { ["error"] = answer.FirstFailure?.Message ?? "this statement has no plan" };
+            return new JsonObject { ["error"] = answer.FirstFailure?.Message ?? "this statement has no query plan" };
         }
 
         var steps = new JsonArray();
@@ -103,12 +103,12 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
 
     private async Task<SqlAnswer> QueryAsync(
         RequestContext exchange,
-        IReadOnlyList<SqlStatement> questions,
+        IReadOnlyList<SqlStatement> statements,
         TimeSpan time,
         string? user
     )
     {
-        var query = new SqlQuery(questions)
+        var query = new SqlQuery(statements)
         {
             User = user,
             Asker = exchange.Asker,

@@ -12,7 +12,7 @@ internal readonly record struct SchemaRows(SqlRows? Of, int First, int End)
 
     internal ReadOnlySpan<SqlValue> this[int at] => Of![First + at];
 
-    /// <summary>Returns all rows of a statement, or none if it failed or didn't run.</summary>
+    /// <summary>Returns all rows of a statement, or no rows if the statement failed or didn't run.</summary>
     internal static SchemaRows All(SqlResult? result) =>
         result is SqlRows rows ? new SchemaRows(rows, 0, rows.Count) : default;
 

@@ -3,9 +3,9 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// A table or view. Its columns, keys and indexes are references into the rows of the schema query's result.
+/// A table or view. The columns, keys and indexes are references into the rows of the schema query's result.
 /// </summary>
-/// <param name="row">Its name, its type, whether it is WITHOUT ROWID, and whether it is STRICT.</param>
+/// <param name="row">The name, the type, and the WITHOUT ROWID and STRICT flags, in that order.</param>
 internal sealed class SchemaTable(ReadOnlySpan<SqlValue> row)
 {
     internal string Name { get; } = row[0].Text;
@@ -16,7 +16,7 @@ internal sealed class SchemaTable(ReadOnlySpan<SqlValue> row)
 
     internal bool IsStrict { get; } = row[3].Integer != 0;
 
-    /// <summary>Its CREATE statement, or NULL if the caller may not see it.</summary>
+    /// <summary>The CREATE statement, or NULL if hidden from the caller.</summary>
     internal SqlValue Sql { get; set; } = SqlValue.Null;
 
     internal SchemaRows Columns { get; set; }
@@ -28,7 +28,7 @@ internal sealed class SchemaTable(ReadOnlySpan<SqlValue> row)
     /// <summary>The name and SQL text of each trigger.</summary>
     internal List<(SqlValue Name, SqlValue Sql)> Triggers { get; } = [];
 
-    /// <summary>The exact or estimated row count, or null if it wasn't determined.</summary>
+    /// <summary>The exact or estimated row count, or null if unknown.</summary>
     internal long? RowCount { get; set; }
 
     internal bool IsCounted { get; set; }

@@ -4,17 +4,17 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// The tables with their columns, keys, indexes and triggers, assembled from SQLite's schema queries. It can be large,
-/// so the JSON is written directly from the result rows.
+/// The tables with their columns, keys, indexes and triggers, assembled from SQLite's schema queries. A schema can be
+/// large, so the JSON is written directly from the result rows.
 /// </summary>
 internal sealed class SchemaTree
 {
     private static readonly string[] QueryNames =
     [
         "tables",
-        "SQL texts",
-        "columns of tables",
-        "columns of views",
+        "SQL definitions",
+        "table columns",
+        "view columns",
         "foreign keys",
         "indexes",
     ];
@@ -41,8 +41,8 @@ internal sealed class SchemaTree
         {
             if (found[item] is not SqlRows)
             {
-                string? why = ((found[item] as SqlFailure) ?? answer.Refusal)?.Message;
-                _missing.Add(mayReadAll && why is not null ? $"{QueryNames[item]}: {why}" : QueryNames[item]);
+                string? reason = ((found[item] as SqlFailure) ?? answer.Refusal)?.Message;
+                _missing.Add(mayReadAll && reason is not null ? $"{QueryNames[item]}: {reason}" : QueryNames[item]);
             }
         }
 
@@ -104,7 +104,7 @@ internal sealed class SchemaTree
 
     internal IEnumerable<SchemaTable> Tables => _tables.Values;
 
-    /// <summary>The database size, if it was requested.</summary>
+    /// <summary>The database size, if requested.</summary>
     internal (long? Value, bool IsAsked) Bytes { get; set; }
 
     internal void Write(IBufferWriter<byte> output, bool isPretty)
@@ -177,8 +177,8 @@ internal sealed class SchemaTree
             Text(json, "name", table.Name);
             Text(json, "type", table.Type);
             Text(json, "sql", table.Sql);
-            Truth(json, "without_rowid", table.HasNoRowId);
-            Truth(json, "strict", table.IsStrict);
+            Flag(json, "without_rowid", table.HasNoRowId);
+            Flag(json, "strict", table.IsStrict);
             WriteColumns(json, table.Columns);
             WriteKeys(json, table.Keys);
             WriteIndexes(json, table.Indexes);
@@ -194,7 +194,7 @@ internal sealed class SchemaTree
 
             json.EndArray();
             Number(json, "rows", table.RowCount);
-            Truth(json, "rows_exact", table.IsCounted);
+            Flag(json, "rows_exact", table.IsCounted);
             Number(json, "bytes", table.Bytes);
             json.EndObject();
         }
@@ -215,11 +215,11 @@ internal sealed class SchemaTree
             json.BeginObject();
             Text(json, "name", row[1]);
             Text(json, "type", row[2]);
-            Truth(json, "not_null", row[3].Integer != 0);
+            Flag(json, "not_null", row[3].Integer != 0);
             Text(json, "default", row[4]);
             Number(json, "key", row[5].Integer);
-            Truth(json, "hidden", hidden == 1);
-            Truth(json, "generated", hidden > 1);
+            Flag(json, "hidden", hidden == 1);
+            Flag(json, "generated", hidden > 1);
             json.EndObject();
         }
 
@@ -254,9 +254,9 @@ internal sealed class SchemaTree
         {
             json.BeginObject();
             Text(json, "name", index[0][1]);
-            Truth(json, "unique", index[0][2].Integer != 0);
+            Flag(json, "unique", index[0][2].Integer != 0);
             Text(json, "origin", index[0][3]);
-            Truth(json, "partial", index[0][4].Integer != 0);
+            Flag(json, "partial", index[0][4].Integer != 0);
             WriteNames(json, "columns", index, 5);
             Text(json, "sql", _indexes.GetValueOrDefault(index[0][1].Text, SqlValue.Null));
             json.EndObject();
@@ -301,7 +301,7 @@ internal sealed class SchemaTree
         }
     }
 
-    private static void Truth(GoJson json, string name, bool value)
+    private static void Flag(GoJson json, string name, bool value)
     {
         json.Name(name);
         json.Boolean(value);

@@ -22,17 +22,17 @@ internal sealed class StatementsApi(ISqlDatabase database)
             "p99" => static cost => cost.Slow.TotalSeconds,
             "count" => static cost => cost.Count,
             "last" => static cost => cost.Last.Ticks,
-            _ => throw new RequestRefusedException("order is total, p99, count or last"),
+            _ => throw new RequestRefusedException("order must be total, p99, count or last"),
         };
         IEnumerable<SqlStatementCost> costs = (database.Machine?.ReadStatementCosts() ?? [])
             .OrderByDescending(weight)
             .Take((int)Math.Min(exchange.Parameters.Count("count") ?? CountDefault, int.MaxValue));
-        var answer = new JsonObject
+        var response = new JsonObject
         {
             ["since"] = _since.ToString("O", CultureInfo.InvariantCulture),
             ["statements"] = new JsonArray([.. costs.Select(static cost => (JsonNode)Describe(cost))]),
         };
-        return exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+        return exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 
     internal Task ForgetAsync(RequestContext exchange)

@@ -7,10 +7,10 @@ namespace Graft.Server;
 /// Estimates the row counts and sizes of tables. SQLite stores no row count, so counting a large table is slow.
 /// </summary>
 /// <param name="tables">The tables whose sizes are filled in.</param>
-/// <param name="ask">Runs queries with a time limit.</param>
+/// <param name="runQueries">Runs queries with a time limit.</param>
 internal sealed class TableSizes(
     IEnumerable<SchemaTable> tables,
-    Func<IReadOnlyList<SqlStatement>, TimeSpan, Task<SqlAnswer>> ask
+    Func<IReadOnlyList<SqlStatement>, TimeSpan, Task<SqlAnswer>> runQueries
 )
 {
     // This many rows can be counted in a few milliseconds.
@@ -19,7 +19,7 @@ internal sealed class TableSizes(
 
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(2);
 
-    // Per-row overhead: the row's header and its pointer in the page.
+    // Per-row overhead: the row header and the cell pointer in the page.
     private const int RowBytes = 8;
 
     private readonly SchemaTable[] _tables = [.. tables.Where(static table => table.Type == "table")];
@@ -36,16 +36,16 @@ internal sealed class TableSizes(
         SchemaTable[] large = [.. _tables.Where((_, at) => rows[at] > QuickMax)];
         long?[] counts = await QueryAsync(large, static table => $"SELECT count(*) FROM {Quoted(table)}");
 
-        // If a table couldn't be counted in time, use its rowid range as an upper bound.
+        // If a table couldn't be counted in time, use the rowid range as an upper bound.
         long?[] spans = await QueryAsync(large, static table =>
             table.HasNoRowId ? "SELECT NULL" : $"SELECT max(rowid) - min(rowid) + 1 FROM {Quoted(table)}"
         );
         for (int at = 0; at < _tables.Length; at++)
         {
-            int among = Array.IndexOf(large, _tables[at]);
-            long? count = among < 0 ? rows[at] : counts[among] ?? spans[among];
+            int largeIndex = Array.IndexOf(large, _tables[at]);
+            long? count = largeIndex < 0 ? rows[at] : counts[largeIndex] ?? spans[largeIndex];
             _tables[at].RowCount = count;
-            _tables[at].IsCounted = count is not null && (among < 0 || counts[among] is not null);
+            _tables[at].IsCounted = count is not null && (largeIndex < 0 || counts[largeIndex] is not null);
             _tables[at].Bytes = count == 0 ? 0 : (long?)(count * (double?)bytes[at]);
         }
     }
@@ -64,15 +64,15 @@ internal sealed class TableSizes(
         );
     }
 
-    private async Task<long?[]> QueryAsync(SchemaTable[] about, Func<SchemaTable, string> question)
+    private async Task<long?[]> QueryAsync(SchemaTable[] targets, Func<SchemaTable, string> sqlFor)
     {
-        if (about.Length == 0)
+        if (targets.Length == 0)
         {
             return [];
         }
 
-        SqlAnswer answer = await ask([.. about.Select(table => new SqlStatement(question(table)))], TimeMax);
-        long?[] numbers = new long?[about.Length];
+        SqlAnswer answer = await runQueries([.. targets.Select(table => new SqlStatement(sqlFor(table)))], TimeMax);
+        long?[] numbers = new long?[targets.Length];
         foreach (SqlRows rows in answer.Results.OfType<SqlRows>())
         {
             numbers[rows.Item] = rows.Count > 0 && rows[0][0].Kind == SqlValueKind.Integer ? rows[0][0].Integer : null;

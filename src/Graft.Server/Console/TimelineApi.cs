@@ -14,16 +14,16 @@ internal sealed class TimelineApi(ClusterView cluster, Timeline timeline)
         long count = exchange.Parameters.Count("count") ?? CountDefault;
         if (count is < 1 or > CountMax)
         {
-            throw new RequestRefusedException($"count is from 1 to {CountMax}");
+            throw new RequestRefusedException($"count must be between 1 and {CountMax}");
         }
 
         TimelineEvent[] events = timeline.Read(exchange.Parameters.Count("before") ?? long.MaxValue, (int)count);
-        var answer = new JsonObject
+        var response = new JsonObject
         {
             ["node"] = cluster.Node.Id.ToString(),
             ["now"] = TimeProvider.System.GetUtcNow().ToString("O", CultureInfo.InvariantCulture),
             ["events"] = new JsonArray([.. events.Select(static each => (JsonNode)each.ToJson())]),
         };
-        return exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+        return exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 }

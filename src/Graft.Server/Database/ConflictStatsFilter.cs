@@ -9,13 +9,13 @@ internal static class ConflictStatsFilter
 
     /// <summary>Merges the conflict counts of hidden tables into one entry.</summary>
     /// <param name="counts">The node's counts.</param>
-    /// <param name="mayKnow">Returns whether a table's name may be disclosed.</param>
-    internal static TransactionCounts For(this TransactionCounts counts, Func<string, bool> mayKnow)
+    /// <param name="isVisible">Returns whether a table's name may be disclosed.</param>
+    internal static TransactionCounts For(this TransactionCounts counts, Func<string, bool> isVisible)
     {
         var shown = new SortedDictionary<string, long>(StringComparer.Ordinal);
         foreach ((string table, long conflicts) in counts.ConflictsByTable)
         {
-            string name = mayKnow(table) ? table : Others;
+            string name = isVisible(table) ? table : Others;
             shown[name] = shown.GetValueOrDefault(name) + conflicts;
         }
 

@@ -6,15 +6,15 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// Admits expensive writes to the log one at a time. A write is expensive if its step budget exceeds the default or it
-/// took many steps when it last ran. While one runs, every node applies nothing else.
+/// Admits expensive writes to the log one at a time. A write is expensive if its step budget exceeds the default, or if
+/// the same statements took many steps on their last run. While an expensive write runs, no node applies anything else.
 /// </summary>
 /// <remarks>
 /// Clients, forwarding nodes and this node's own HTTP API are queued fairly. If ordinary writes are also arriving, the
 /// next expensive write is delayed to give them time. Otherwise every ordinary write would wait for an expensive one.
 /// </remarks>
 /// <param name="tookLong">Returns whether a command's statements took many steps when they last ran.</param>
-/// <param name="timeout">How long a write waits in the queue unless it specifies a timeout.</param>
+/// <param name="timeout">How long a write without an explicit timeout waits in the queue.</param>
 /// <param name="time">The clock.</param>
 internal sealed class ExpensiveWriteScheduler(
     Func<ReadOnlyMemory<byte>, bool> tookLong,
@@ -26,8 +26,8 @@ internal sealed class ExpensiveWriteScheduler(
 
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(15);
 
-    // The maximum delay after a write with the default step budget. Several of those at once are common, and they must
-    // finish before their clients time out.
+    // The maximum delay after an expensive write that has the default step budget. Several such writes are often queued
+    // at once, and they must finish before their clients time out.
     private static readonly TimeSpan ShortDelayMax = TimeSpan.FromMilliseconds(500);
 
     // A short retry delay: the write has already waited here and may queue again right away.
@@ -70,15 +70,15 @@ internal sealed class ExpensiveWriteScheduler(
         CancellationToken cancellation
     )
     {
-        using var late = new CancellationTokenSource(wait > TimeSpan.Zero ? wait : timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellation);
+        using var deadline = new CancellationTokenSource(wait > TimeSpan.Zero ? wait : timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {
             await _turns.EnterAsync(NameOf(caller), either.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new OverloadedException("other writes that take long are under way", Pause);
+            throw new OverloadedException("timed out waiting for other long-running writes to finish", Pause);
         }
 
         bool isUsual =
@@ -94,7 +94,7 @@ internal sealed class ExpensiveWriteScheduler(
             return "";
         }
 
-        IPAddress? address = IPEndPoint.TryParse(caller.RemoteName, out IPEndPoint? place) ? place.Address : null;
+        IPAddress? address = IPEndPoint.TryParse(caller.RemoteName, out IPEndPoint? endpoint) ? endpoint.Address : null;
         return caller.Node is { } node
             ? node.ToString()
             : $"{caller.Login?.Name} {LoginThrottle.AddressKeyOf(address)}";
@@ -106,7 +106,7 @@ internal sealed class ExpensiveWriteScheduler(
         {
             if (!isLong)
             {
-                // Don't remove the entry: the command may be retried if it times out in the queue.
+                // Don't remove the entry: the command may be retried after timing out in the queue.
                 return _requests.Contains(parts);
             }
 
@@ -120,19 +120,19 @@ internal sealed class ExpensiveWriteScheduler(
         }
     }
 
-    private async Task LeaveAsync(long began, TimeSpan restMax)
+    private async Task LeaveAsync(long began, TimeSpan maxDelay)
     {
         TimeSpan took = time.GetElapsedTime(began);
         if (_othersWrite)
         {
             _othersWrite = false;
-            await Task.Delay(took < restMax ? took : restMax, time);
+            await Task.Delay(took < maxDelay ? took : maxDelay, time);
         }
 
         _turns.Leave();
     }
 
-    private sealed class Turn(ExpensiveWriteScheduler owner, long began, TimeSpan restMax) : IDisposable
+    private sealed class Turn(ExpensiveWriteScheduler owner, long began, TimeSpan maxDelay) : IDisposable
     {
         private bool _isOver;
 
@@ -140,7 +140,7 @@ internal sealed class ExpensiveWriteScheduler(
         {
             if (!Interlocked.Exchange(ref _isOver, true))
             {
-                _ = owner.LeaveAsync(began, restMax);
+                _ = owner.LeaveAsync(began, maxDelay);
             }
         }
     }

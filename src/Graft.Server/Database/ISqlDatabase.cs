@@ -8,11 +8,11 @@ namespace Graft.Server;
 /// </summary>
 internal interface ISqlDatabase
 {
-    /// <summary>This node's state machine, or null if it isn't SQLite.</summary>
+    /// <summary>This node's SQLite state machine, or null if the node runs another kind of state machine.</summary>
     SqliteStateMachine? Machine => null;
 
     /// <summary>
-    /// Whether <c>PRAGMA foreign_keys</c> takes effect within a request. It is rejected there until all members are
+    /// Whether <c>PRAGMA foreign_keys</c> takes effect within a request. The pragma is rejected until all members are
     /// upgraded.
     /// </summary>
     bool SwitchesForeignKeys => Machine is { SqlRulesVersion: >= 2 };
@@ -26,14 +26,14 @@ internal interface ISqlDatabase
     ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation);
 
     /// <summary>
-    /// Replicates a request, resending it if the response is lost. See <see cref="SqliteDatabase.ExecuteOnceAsync"/>.
+    /// Replicates a request, and retries if the response is lost. See <see cref="SqliteDatabase.ExecuteOnceAsync"/>.
     /// </summary>
     ValueTask<SqlWritten> ExecuteOnceAsync(SqlRequest request, CancellationToken cancellation) =>
         ExecuteAsync(request, default, cancellation);
 
     /// <summary>Begins an interactive transaction. See <see cref="SqliteDatabase.BeginAsync"/>.</summary>
     ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
-        throw new NotSupportedException("This database has no transactions that stay open.");
+        throw new NotSupportedException("This database doesn't support interactive transactions.");
 
     /// <summary>
     /// Finds a transaction that was begun on this node. See <see cref="SqliteDatabase.FindTransaction"/>.
@@ -62,7 +62,7 @@ internal interface ISqlDatabase
         (string User, string Address) asker,
         TimeSpan timeout,
         CancellationToken cancellation
-    ) => throw new NotSupportedException("This database describes no statements.");
+    ) => throw new NotSupportedException("This database doesn't support describing statements.");
 
     /// <summary>Returns the current accounts, including every change acknowledged before the call.</summary>
     ValueTask<AccountList> AccountsAsync(TimeSpan timeout, CancellationToken cancellation);

@@ -4,13 +4,15 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// Stands in for the database when the state machine isn't SQLite, and rejects database calls with a message that says
-/// so.
+/// Stands in for the database when the state machine isn't SQLite. Rejects database calls with HTTP status 501.
 /// </summary>
 internal sealed class NoDatabase : ISqlDatabase
 {
     private static RequestRefusedException Refusal =>
-        new(StatusCodes.Status501NotImplemented, "this cluster's state machine is no database");
+        new(
+            StatusCodes.Status501NotImplemented,
+            "database requests aren't supported: this cluster's state machine is not a SQL database"
+        );
 
     public ValueTask<SqlWritten> ExecuteAsync(
         SqlRequest request,

@@ -4,8 +4,8 @@ namespace Graft.Server;
 
 /// <summary>
 /// Prevents inserts outside a transaction from taking rowids already assigned to this node's open transactions. SQLite
-/// assigns the highest rowid in the table plus one, so one insert is run as a transaction, which gets a rowid above
-/// those of the others. Later inserts then need no special handling.
+/// assigns the highest rowid in the table plus one. So this class runs one insert as a transaction, which gets a rowid
+/// above those of the open transactions. Later inserts then need no special handling.
 /// </summary>
 /// <remarks>
 /// A wrong guess here causes a conflict, but never divergence between replicas (docs/internals/sqlite.md, A10). Like
@@ -13,19 +13,19 @@ namespace Graft.Server;
 /// </remarks>
 internal sealed class RowIdConflictGuard(SqliteDatabase database)
 {
-    // The insert currently running as a transaction. Only one does at a time.
+    // The insert currently running as a transaction. At most one runs at a time.
     private Task? _running;
 
     /// <summary>Whether a write should go through <see cref="ExecuteAsync"/>.</summary>
     /// <remarks>
-    /// A write with a session sequence number is excluded, because its retry must get the result cached by the log.
+    /// A write with a session sequence number is excluded, because a retry must get the result cached by the log.
     /// </remarks>
     internal bool ShouldHandle(SqlRequest request, WriteOptions options) =>
         options is { Session: 0, IsLocalOnly: false }
         && request.StepBudget <= SqlRequest.DefaultStepBudget
         && database.Machine.MayTakeOpenIds(request);
 
-    /// <summary>Runs a write as a transaction. If that has no effect, sends the write unchanged.</summary>
+    /// <summary>Runs a write as a transaction. If the transaction has no effect, sends the write unchanged.</summary>
     /// <param name="request">The statements.</param>
     /// <param name="timeout">The timeout of the whole call, or zero for the default.</param>
     /// <param name="send">Sends the write unchanged, with the remaining timeout.</param>
@@ -116,7 +116,7 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
         internal TimeSpan Left => timeout <= TimeSpan.Zero ? default : AtLeastShortest(timeout - Elapsed);
 
         /// <summary>
-        /// How long a write may wait on behalf of open transactions. Leaves most of its timeout for the write itself.
+        /// How long a write may wait on behalf of open transactions. Leaves most of the timeout for the write itself.
         /// </summary>
         internal TimeSpan WaitLimit =>
             timeout > TimeSpan.Zero && timeout / 4 < WaitLimitMax ? AtLeastShortest(timeout / 4) : WaitLimitMax;

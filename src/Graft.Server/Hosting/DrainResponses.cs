@@ -2,10 +2,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
-/// <summary>Adjusts responses while a node is draining: it still serves clients but steers them elsewhere.</summary>
+/// <summary>
+/// Adjusts responses while a node is draining, that is, still serving clients but steering them elsewhere.
+/// </summary>
 internal static class DrainResponses
 {
-    /// <summary>Makes the response close its connection.</summary>
+    /// <summary>Adds <c>Connection: close</c> to an HTTP/1.1 response, unless the request opens a WebSocket.</summary>
     /// <returns>Whether the request is a readiness probe, which must be rejected while draining.</returns>
     internal static bool IsRefused(HttpContext context)
     {

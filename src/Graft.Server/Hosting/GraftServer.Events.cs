@@ -5,27 +5,27 @@ namespace Graft.Server;
 /// <summary><content>The server's log events.</content></summary>
 public sealed partial class GraftServer
 {
-    private void LogSecrets(string what) => Write(Log.Secrets, what);
+    private void LogSecrets(string text) => Write(Log.Secrets, text);
 
-    private void LogCertificate(string what) => Write(Log.Ends, what);
+    private void LogCertificate(string text) => Write(Log.Ends, text);
 
-    private void LogCollector(string what) => Write(Log.Collects, what);
+    private void LogCollector(string text) => Write(Log.Collects, text);
 
-    private void LogArchive(string what)
+    private void LogArchive(string text)
     {
-        _timeline.Add("trouble", what);
-        Write(Log.Archives, what);
+        _timeline.Add("trouble", text);
+        Write(Log.Archives, text);
     }
 
-    private void LogWaiting(string what) => Write(Log.Waits, what);
+    private void LogWaiting(string text) => Write(Log.Waits, text);
 
-    private void Warn(string what) => Write(Log.Guesses, what);
+    private void Warn(string text) => Write(Log.Guesses, text);
 
-    private void Write(Action<ILogger, string> message, string what)
+    private void Write(Action<ILogger, string> message, string text)
     {
         if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
         {
-            message(logger, what);
+            message(logger, text);
         }
     }
 

@@ -29,8 +29,8 @@ public sealed partial class GraftServer
             builder.Services.AddSingleton<ILoggerFactory>(new WebLoggers(loggers));
         }
 
-        // Serve each request on the thread pool thread that received its bytes, which saves two thread wake-ups.
-        // Blocking there only stalls that connection.
+        // Serve each request on the thread pool thread that received the bytes, which saves two thread wake-ups.
+        // Blocking that thread stalls only one connection.
         builder.WebHost.UseSockets(static sockets =>
         {
             sockets.UnsafePreferInlineScheduling = true;
@@ -41,8 +41,9 @@ public sealed partial class GraftServer
         });
         var http2 = new PriorKnowledge();
 
-        // With TLS, native protocol clients and other nodes also count against the unsettled limit.
-        var guests = new ConnectionLimiter(
+        // With TLS, connections from native protocol clients and other nodes also count against the limit on extra
+        // sockets (UnsettledMax).
+        var limiter = new ConnectionLimiter(
             OpenFiles.Share(_options.HttpConnectionsMax, part: 2),
             unsettled: OpenFiles.Share(UnsettledMax, part: 4)
         );
@@ -53,16 +54,16 @@ public sealed partial class GraftServer
             {
                 kestrel.AddServerHeader = false;
                 RequestLimits.Set(kestrel.Limits, _options.RequestBytesMax);
-                kestrel.Listen(ip, _options.Listen.Port, listen => ConfigureListener(listen, port, guests, http2));
+                kestrel.Listen(ip, _options.Listen.Port, listen => ConfigureListener(listen, port, limiter, http2));
                 kestrel.Listen(http2.Endpoint, static listen => listen.Protocols = HttpProtocols.Http2);
             });
         builder.Services.AddSingleton<IConnectionListenerFactory>(http2);
         builder.Services.AddSingleton<IConnectionListenerFactory>(services =>
             _options.Tls is null
-                ? new MultiplexingListener(port, services.GetRequiredService<IMemoryPoolFactory<byte>>(), guests, () =>
+                ? new MultiplexingListener(port, services.GetRequiredService<IMemoryPoolFactory<byte>>(), limiter, () =>
                     _gate.IsQuiet
                 )
-                : new ThrottledListener(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), guests)
+                : new ThrottledListener(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), limiter)
         );
 
         WebApplication web = builder.Build();
@@ -78,12 +79,12 @@ public sealed partial class GraftServer
     private void ConfigureListener(
         ListenOptions listen,
         SharedPort port,
-        ConnectionLimiter guests,
+        ConnectionLimiter limiter,
         PriorKnowledge http2
     )
     {
-        listen.Use(next => connection => guests.ServeAsync(connection, next));
-        ConnectionDelegate? divided = null;
+        listen.Use(next => connection => limiter.ServeAsync(connection, next));
+        ConnectionDelegate? dispatch = null;
         if (_options.Tls is { AllowsPlain: true })
         {
             listen.Use(secured =>
@@ -92,7 +93,7 @@ public sealed partial class GraftServer
                     if (await SharedPort.BeginsTlsAsync(context) is false)
                     {
                         _plain.Record(context.RemoteEndPoint);
-                        await divided!(context);
+                        await dispatch!(context);
                     }
                     else
                     {
@@ -112,12 +113,14 @@ public sealed partial class GraftServer
             );
         }
 
-        var heads = new HeaderMemoryBudget(UnauthenticatedLimits.HeadsBytesMax);
+        var headerBudget = new HeaderMemoryBudget(UnauthenticatedLimits.HeadsBytesMax);
         listen.Use(
             (ConnectionDelegate http) =>
-                divided = context =>
+                dispatch = context =>
                     port.DispatchAsync(context, plain =>
-                        HeaderAccountingReader.ServeAsync(plain, heads, counted => http2.DispatchAsync(counted, http))
+                        HeaderAccountingReader.ServeAsync(plain, headerBudget, counted =>
+                            http2.DispatchAsync(counted, http)
+                        )
                     )
         );
     }

@@ -11,10 +11,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
-/// <summary>A node with a replicated SQLite database that serves its HTTP API on the node's own port.</summary>
+/// <summary>
+/// A node with a replicated SQLite database. Serves the HTTP API on the same port as the node protocol.
+/// </summary>
 /// <remarks>
-/// Dispose the server to stop it gracefully: requests in progress complete, queued writes are written, leadership is
-/// transferred, and the log is closed cleanly. Process signals are left to the application. Thread-safe.
+/// Dispose of the server for a graceful shutdown: requests in progress complete, queued writes are written, leadership
+/// is transferred, and the log is closed cleanly. Process signals are left to the application. Thread-safe.
 /// </remarks>
 public sealed partial class GraftServer : IAsyncDisposable
 {
@@ -72,7 +74,7 @@ public sealed partial class GraftServer : IAsyncDisposable
     public SqliteDatabase Database =>
         _database
         ?? throw new InvalidOperationException(
-            "This server was started with ServerOptions.StateMachine, and has no database."
+            "This server has no database because it was started with ServerOptions.StateMachine."
         );
 
     /// <summary>
@@ -89,7 +91,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     /// <summary>
     /// A task that completes with a message if a node in <see cref="ServerOptions.Join"/> turns out to belong to a
-    /// different cluster than the data directory. This node stays in the cluster of its data directory.
+    /// different cluster than the data directory. This node stays in the cluster recorded in the data directory.
     /// </summary>
     public Task<string> OtherCluster { get; private set; } = new TaskCompletionSource<string>().Task;
 
@@ -247,9 +249,9 @@ public sealed partial class GraftServer : IAsyncDisposable
         {
             return await SocketNetwork.ResolveAsync(listen.Host, cancellation);
         }
-        catch (System.Net.Sockets.SocketException unknown)
+        catch (System.Net.Sockets.SocketException exception)
         {
-            throw new IOException($"Can't listen on {listen}: {unknown.Message}", unknown);
+            throw new IOException($"Can't listen on {listen}: {exception.Message}", exception);
         }
     }
 
@@ -264,7 +266,8 @@ public sealed partial class GraftServer : IAsyncDisposable
         if (_secrets is not null && _options.Tls is null && !_options.Listen.IsLoopback)
         {
             Warn(
-                $"{listens} is reached from other machines and has no TLS: passwords and tokens of HTTP requests can be read along the way, and so can all data."
+                $"{listens} is reachable from other machines, but TLS is disabled. "
+                    + "Passwords and tokens in HTTP requests, and all data, are sent unencrypted."
             );
         }
 
@@ -276,50 +279,52 @@ public sealed partial class GraftServer : IAsyncDisposable
         )
         {
             Warn(
-                $"{key} can be read by everybody on this machine, who can pass for this node with it: chmod 600 {key}"
+                $"The private key {key} is readable by all users on this machine, who could use it to impersonate "
+                    + $"this node. Restrict access with: chmod 600 {key}"
             );
         }
 
-        var desk = new NodeAuthenticator(_secrets, seams.Accounts, TimeProvider.System, Warn)
+        var authenticator = new NodeAuthenticator(_secrets, seams.Accounts, TimeProvider.System, Warn)
         {
             SharesReaders = seams.SharesReaders,
             State = () => _hasNoCluster ? AccountState.NoCluster : seams.AccountState(),
             WaitForState = seams.WaitForAccounts,
             WithSender = seams.WithSender,
 
-            // A follower accepts commands regardless, since it may only just have started copying the database.
+            // A follower accepts commands even before agreement, because a new follower may only just have started
+            // copying the database.
             AcceptsCommands = () => seams.HasAgreed() || _node?.Group().HasLeaderRole != true,
         };
         node.Logger = new TimelineLogger(node.Logger, _timeline);
         var alarms = new Alarms();
-        var ended = new RevokedSessions(_options.DataDirectory, TimeProvider.System);
+        var revokedSessions = new RevokedSessions(_options.DataDirectory, TimeProvider.System);
         node.OnAlarm += alarms.Add;
         _archive = NodeArchive.Open(_options.ArchiveSettings, LogArchive, TimeProvider.System);
-        var under = new NodeSeams
+        var nodeSeams = new NodeSeams
         {
             Disk = seams.Disk ?? new FileDisk(_options.DataDirectory!),
             Time = SuspendAwareTime.Instance,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Network = port,
-            Guard = desk,
+            Guard = authenticator,
             Turns = seams.Turns,
             Vitals = async () =>
                 seams.Parts.Vitals(
                     Volatile.Read(ref _api) is { } api ? await api.Vitals.ReadAsync() : new NodeVitals()
                 ),
-            Told = ended.Take,
+            Told = revokedSessions.Take,
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,
         };
-        FirstStart? first = await DecideAsync(node, under, desk, cancellation);
+        FirstStart? first = await DecideAsync(node, nodeSeams, authenticator, cancellation);
         try
         {
             _node = await StartNodeAsync();
         }
-        catch (FoundingRefusedException refused) when (first is not null)
+        catch (FoundingRefusedException exception) when (first is not null)
         {
-            LogWaiting(refused.Message);
+            LogWaiting(exception.Message);
             first.Refuse();
-            first = await DecideAsync(node, under, desk, cancellation);
+            first = await DecideAsync(node, nodeSeams, authenticator, cancellation);
             _node = await StartNodeAsync();
         }
 
@@ -336,22 +341,25 @@ public sealed partial class GraftServer : IAsyncDisposable
         var cluster = new ClusterView(_node, Address, _options, _timeline)
         {
             Network = port,
-            Secret = () => desk.Credential,
+            Secret = () => authenticator.Credential,
             Archive = _archive,
         };
         CookieAuthentication? pages = _console is null
             ? null
-            : new CookieAuthentication(desk, _node.Cluster, ended, TimeProvider.System);
+            : new CookieAuthentication(authenticator, _node.Cluster, revokedSessions, TimeProvider.System);
         ISqlDatabase database = seams.Database(_node.Group());
-        var logins = new HttpLogins(desk, pages);
+        var logins = new HttpLogins(authenticator, pages);
         var console = new ConsoleParts(_console, pages, _timeline);
         Volatile.Write(ref _api, new HttpApi(_options, cluster, database, alarms, _gate, logins, console, seams.Parts));
         await MembersFile.WriteAsync(cluster);
         _savingMembers = MembersFile.KeepAsync(cluster, TimeProvider.System, _ended.Token);
-        var check = new JoinCheck(cluster, port, desk.Credential, _options.Join);
+        var check = new JoinCheck(cluster, port, authenticator.Credential, _options.Join);
         OtherCluster = check.Found;
         _inviting = Task.WhenAll(
-            new SeedNotifier(cluster, port, desk.Credential, _options.Join).RunAsync(TimeProvider.System, _ended.Token),
+            new SeedNotifier(cluster, port, authenticator.Credential, _options.Join).RunAsync(
+                TimeProvider.System,
+                _ended.Token
+            ),
             check.RunAsync(TimeProvider.System, _ended.Token)
         );
         _export = _options.OtlpCollector is { } collector
@@ -363,13 +371,13 @@ public sealed partial class GraftServer : IAsyncDisposable
                 LogCollector
             )
             : null;
-        _reauthorizing = ReauthorizeAsync(_node, desk);
+        _reauthorizing = ReauthorizeAsync(_node, authenticator);
         _ = WatchAsync(_node);
 
         Task<GraftNode> StartNodeAsync() =>
             GraftNode.StartAsync(
                 node,
-                under,
+                nodeSeams,
                 group => group == GraftNode.DefaultGroup ? seams.Machine() : seams.Parts.Machines(group),
                 cancellation
             );
@@ -377,8 +385,8 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     private async Task<FirstStart?> DecideAsync(
         NodeOptions node,
-        NodeSeams under,
-        NodeAuthenticator desk,
+        NodeSeams nodeSeams,
+        NodeAuthenticator authenticator,
         CancellationToken cancellation
     )
     {
@@ -387,7 +395,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             return null;
         }
 
-        var first = new FirstStart(under.Disk);
+        var first = new FirstStart(nodeSeams.Disk);
         if (node is { ForceNew: true, Found: true })
         {
             node.Join.Clear();
@@ -397,33 +405,33 @@ public sealed partial class GraftServer : IAsyncDisposable
             node.Found &= !first.WasRefused && !HasCluster(node, first);
         }
 
-        var room = new BootstrapCoordinator(under.Network, desk, TimeProvider.System, LogWaiting)
+        var coordinator = new BootstrapCoordinator(nodeSeams.Network, authenticator, TimeProvider.System, LogWaiting)
         {
             Address = Address,
             Join = [.. node.Join],
             ShouldBootstrap = node.Found,
         };
-        Volatile.Write(ref _bootstrap, room);
+        Volatile.Write(ref _bootstrap, coordinator);
         _hasNoCluster = first.IsNew;
-        await first.DecideAsync(room, node, _options.BeforeJoin, cancellation);
+        await first.DecideAsync(coordinator, node, _options.BeforeJoin, cancellation);
         _hasNoCluster = false;
         return first;
     }
 
-    // A node configured to bootstrap may already have had a cluster before it lost its disk.
+    // A node that is configured to bootstrap may have been a member of a cluster before a disk loss.
     private bool HasCluster(NodeOptions node, FirstStart first)
     {
         if (
             !node.Found
             || !first.IsNew
             || _options.DataDirectory is not { } directory
-            || MembersFile.FindCluster(directory, Address) is not { } note
+            || MembersFile.FindCluster(directory, Address) is not { } membersFile
         )
         {
             return false;
         }
 
-        foreach ((string _, NodeAddress other) in note.Members)
+        foreach ((string _, NodeAddress other) in membersFile.Members)
         {
             if (other != Address && !node.Join.Contains(other))
             {
@@ -432,15 +440,15 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         LogWaiting(
-            $"No cluster is founded here: {Address} belongs to a member of cluster {note.Cluster}, "
-                + $"says {note.Directory}. If its disk was lost, start the others: this node joins them. "
-                + "To found another cluster all the same, give --force-new."
+            $"Not bootstrapping a new cluster: according to {membersFile.Directory}, {Address} belongs to a member "
+                + $"of cluster {membersFile.Cluster}. If this node's disk was lost, start the other nodes, and this "
+                + "node will join them. To bootstrap a new cluster anyway, use --force-new."
         );
         return true;
     }
 
-    // Native protocol clients can't propose the cluster's engine configuration, so the nodes do. A node that starts
-    // without a quorum waits only briefly for that, and then serves local reads.
+    // Native protocol clients can't propose the cluster's engine configuration, so the nodes propose it. A node that
+    // starts without a quorum waits only briefly for agreement, and then serves local reads.
     private async Task AgreeAsync(CancellationToken cancellation)
     {
         Task agreed = AgreeOnceAsync();
@@ -461,8 +469,9 @@ public sealed partial class GraftServer : IAsyncDisposable
             if (Database.Machine.OtherTimeZone is { } zone)
             {
                 Warn(
-                    $"This node was started with the time zone {_options.TimeZone}, but its cluster has {zone}, which "
-                        + $"holds on all nodes. To change it: graft configuration set time-zone={_options.TimeZone}"
+                    $"This node was started with the time zone {_options.TimeZone}, but the cluster's time zone is "
+                        + $"{zone}, which applies to all nodes. To change it, run: "
+                        + $"graft configuration set time-zone={_options.TimeZone}"
                 );
             }
         }
@@ -470,7 +479,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     // Periodically disconnects peers whose credentials are no longer valid: the account was deleted, the token expired,
     // or the secret changed.
-    private async Task ReauthorizeAsync(GraftNode node, NodeAuthenticator desk)
+    private async Task ReauthorizeAsync(GraftNode node, NodeAuthenticator authenticator)
     {
         using var timer = new PeriodicTimer(ReauthorizeInterval);
         var certificate = new CertificateWatch(() => node.CertificateExpires, TimeProvider.System, LogCertificate);
@@ -480,8 +489,9 @@ public sealed partial class GraftServer : IAsyncDisposable
             {
                 certificate.Check();
 
-                // Reading the state lets a node without clients notice that it has caught up.
-                _ = desk.State();
+                // Reading the account state starts the catch-up check, so even a node without clients detects when
+                // catch-up is complete.
+                _ = authenticator.State();
                 node.JudgeAgain();
             } while (await timer.WaitForNextTickAsync(_ended.Token));
         }
@@ -506,8 +516,8 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     private async Task ServeAsync(HttpContext context)
     {
-        var guest = ClientConnection.Of(context);
-        guest?.Begin();
+        var client = ClientConnection.Of(context);
+        client?.Begin();
         try
         {
             await (
@@ -519,15 +529,16 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
         finally
         {
-            guest?.End();
+            client?.End();
         }
     }
 
-    // Stop the web server last: other nodes connect through it, and a leader must transfer leadership first.
+    // Stop the web server last: other nodes connect through the shared port, and a leader must transfer leadership
+    // first.
     private async Task StopAsync()
     {
         Exception? failure = null;
-        _timeline.Add("stopped", "the node is being stopped");
+        _timeline.Add("stopped", "the node is shutting down");
         bool canServe = _node is { Failed.IsCompleted: false, Removed.IsCompleted: false };
         await _gate.LingerAsync(canServe ? _options.StopDelay : TimeSpan.Zero, _time);
         Task empty = _gate.CloseAsync();
@@ -543,13 +554,13 @@ public sealed partial class GraftServer : IAsyncDisposable
         await AttemptAsync(async () => await (_node?.DisposeAsync() ?? ValueTask.CompletedTask));
         await AttemptAsync(async () =>
         {
-            // A client that hasn't read its response by now never will. Wait only for the last bytes of the other
+            // A client that hasn't read a response by now never will. Wait only for the last bytes of the other
             // responses.
-            using var patience = new CancellationTokenSource(
+            using var timeout = new CancellationTokenSource(
                 empty.IsCompleted ? _options.DrainTimeout : LastBytesTimeout,
                 _time
             );
-            await _web.StopAsync(patience.Token);
+            await _web.StopAsync(timeout.Token);
         });
         await AttemptAsync(async () => await _web.DisposeAsync());
         await AttemptAsync(() => _export?.EndAsync() ?? Task.CompletedTask);

@@ -16,7 +16,8 @@ internal sealed class HttpApi : IAsyncDisposable
         "X-Graft-Index, X-Graft-Level, X-Graft-Outcome, X-Graft-Transaction, "
         + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
 
-    // The write queue may hold this fraction (1/n) of the request memory budget, and as much again may be in flight.
+    // The write queue may hold this fraction (1/n) of the request memory budget, and the same amount again may be in
+    // flight.
     private const int QueueShare = 4;
 
     private readonly ServerOptions _options;
@@ -24,8 +25,8 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly Route[] _routes;
     private readonly Route[] _calls;
     private readonly MemoryBudget _bodies;
-    private readonly MemoryBudget _answers;
-    private readonly GcTrigger? _spent;
+    private readonly MemoryBudget _responses;
+    private readonly GcTrigger? _gcTrigger;
     private readonly WriteQueue _queue;
     private readonly MetricsPage _metrics;
     private readonly HttpLogins _logins;
@@ -55,8 +56,8 @@ internal sealed class HttpApi : IAsyncDisposable
             gate,
             new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax)
         );
-        _answers = new MemoryBudget(options.RequestsBytesMax);
-        _spent = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
+        _responses = new MemoryBudget(options.RequestsBytesMax);
+        _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
         _metrics = new MetricsPage(cluster.Node.Id);
         _transactions = new TransactionMeter(cluster.Node.Id, database);
         _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;
@@ -75,10 +76,10 @@ internal sealed class HttpApi : IAsyncDisposable
         var accounts = new AccountsApi(cluster, database, TimeProvider.System);
         var events = new EventStream(cluster, alarms, _vitals, _history, logins, console.Timeline, gate.Closing);
         var hrana = new HranaResources(
-            (client, room) => new SqlConnection(database, client.Caller, client.Asker) { Room = room },
+            (client, lease) => new SqlConnection(database, client.Caller, client.Asker) { Room = lease },
             database,
             _bodies,
-            _answers,
+            _responses,
             options
         );
         _streams = new HranaStreamRegistry(cluster.Node.Id, TimeProvider.System);
@@ -190,7 +191,7 @@ internal sealed class HttpApi : IAsyncDisposable
             .. parts.Routes(cluster),
         ];
         _calls = new RpcApi(cluster, data, administration, (context, parameters) =>
-            new RequestContext(context, parameters, _options, _bodies, _answers, _spent) { IsWithinCall = true }
+            new RequestContext(context, parameters, _options, _bodies, _responses, _gcTrigger) { IsWithinCall = true }
         ).Routes;
     }
 
@@ -211,11 +212,11 @@ internal sealed class HttpApi : IAsyncDisposable
                 _gate.ValidateHost(host, context.Request.Host.Value ?? "", context.Request.Headers.Origin.ToString())
                 ?? _gate.ValidateSite(context.Request.Headers, context.Request.Path.Value ?? "")
             )
-            is var (status, why)
+            is var (status, reason)
         )
         {
             context.Response.StatusCode = status;
-            await HttpText.WriteAsync(context, why);
+            await HttpText.WriteAsync(context, reason);
             return;
         }
 
@@ -254,7 +255,7 @@ internal sealed class HttpApi : IAsyncDisposable
         _transactions.Dispose();
         _archive?.Dispose();
         _metrics.Dispose();
-        _spent?.Dispose();
+        _gcTrigger?.Dispose();
     }
 
     private static async Task DescribeAsync(HttpContext context)
@@ -277,8 +278,8 @@ internal sealed class HttpApi : IAsyncDisposable
             QueryParameters.Parse(context.Request.QueryString.Value ?? ""),
             _options,
             _bodies,
-            _answers,
-            _spent
+            _responses,
+            _gcTrigger
         );
         if (HranaNamespaces.FindSelector(context.Request) is { } selector)
         {
@@ -288,7 +289,7 @@ internal sealed class HttpApi : IAsyncDisposable
 
         if (context.WebSockets.IsWebSocketRequest)
         {
-            // libSQL clients connect to the URL they were given, whatever its path.
+            // libSQL clients connect to the configured URL, so accept a WebSocket on any path.
             await _logins.ExpectAccountsAsync(exchange.Aborted);
             await _sockets.ServeAsync(exchange);
             return;
@@ -324,7 +325,8 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             await exchange.RespondAsync(
                 StatusCodes.Status404NotFound,
-                $"there is nothing at {path}; /api/v1/openapi.json lists what there is"
+                $"endpoint not found: {path}. For SQL, use /db/query or /db/execute. "
+                    + "The /api/v1 endpoints are listed in /api/v1/openapi.json"
             );
         }
         else if (found.HandlerOf(context.Request.Method) is { } handler)
@@ -362,7 +364,7 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             throw new RequestRefusedException(
                 StatusCodes.Status403Forbidden,
-                "the console of this node changes nothing; it was started with --ui readonly"
+                "the console is read-only because this node was started with --ui readonly"
             );
         }
     }
@@ -383,7 +385,7 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             if (!CookieAuthentication.IsOfConsole(exchange.Request))
             {
-                // Not sent to the console, where it would make the browser show its own password dialog.
+                // Omit these headers for the console, because they make the browser show a native password dialog.
                 exchange.Response.Headers.Append("WWW-Authenticate", "Basic realm=\"graft\", charset=\"UTF-8\"");
                 exchange.Response.Headers.Append("WWW-Authenticate", "Bearer realm=\"graft\"");
             }

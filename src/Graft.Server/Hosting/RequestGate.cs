@@ -34,10 +34,10 @@ internal sealed class RequestGate : IDisposable
     /// <summary>Canceled when the gate closes, to end requests that would otherwise run indefinitely.</summary>
     internal CancellationToken Closing => _closing.Token;
 
-    /// <summary>Whether the server is draining: it still serves clients but steers them elsewhere.</summary>
+    /// <summary>Whether the server is draining, that is, still serving clients but steering them elsewhere.</summary>
     internal bool IsDraining => _isDraining;
 
-    /// <summary>Whether few enough requests are in progress that each can have its own thread.</summary>
+    /// <summary>Whether few enough requests are in progress that each can have a dedicated thread.</summary>
     internal bool IsQuiet => Volatile.Read(ref _inside) <= FewRequests;
 
     /// <summary>
@@ -45,8 +45,8 @@ internal sealed class RequestGate : IDisposable
     /// </summary>
     /// <remarks>
     /// The host check protects browsers against DNS rebinding, where a page's own name is made to resolve to this
-    /// server. Browsers send Host with every request and a page can't prevent that. So a request without one is from an
-    /// HTTP/1.0 client, such as a health check, and is accepted. Its origin is still checked.
+    /// server. Browsers send Host with every request and a page can't prevent that. So a request without Host is from
+    /// an HTTP/1.0 client, such as a health check, and passes the host check. The origin is still checked.
     /// </remarks>
     /// <param name="host">The request's host without the port, or empty.</param>
     /// <param name="authority">The host with the port.</param>
@@ -60,7 +60,11 @@ internal sealed class RequestGate : IDisposable
             && !IPAddress.TryParse(host.Trim('[', ']'), out _)
         )
         {
-            return (421, $"this server isn't {host}; AllowedHosts, or graft start --allow-host, can name it");
+            return (
+                421,
+                $"host '{host}' is not allowed. Start the node with --allow-host {host}, or add the host to "
+                    + "ServerOptions.AllowedHosts"
+            );
         }
 
         bool isOwn =
@@ -71,7 +75,7 @@ internal sealed class RequestGate : IDisposable
             );
         return isOwn || IsAllowed(origin)
             ? null
-            : (403, $"pages of {origin} may not call this server; AllowedOrigins can name them");
+            : (403, $"origin '{origin}' is not allowed. To allow it, add it to ServerOptions.AllowedOrigins");
     }
 
     /// <summary>
@@ -95,7 +99,8 @@ internal sealed class RequestGate : IDisposable
             ? null
             : (
                 403,
-                "a page of another server has sent this request, which it may not; AllowedOrigins can name that server, and an address that is typed is always taken"
+                "cross-site requests are not allowed. Add the requesting site to ServerOptions.AllowedOrigins, or "
+                    + "enter this URL directly in the browser's address bar"
             );
     }
 
@@ -123,7 +128,7 @@ internal sealed class RequestGate : IDisposable
 
     /// <summary>Drains for a while: steers clients elsewhere but keeps serving them.</summary>
     /// <remarks>
-    /// Kubernetes removes an endpoint at the same time as it stops the node, not before, so requests keep arriving.
+    /// Kubernetes removes an endpoint while the node is stopping, not before, so requests keep arriving.
     /// </remarks>
     internal async Task LingerAsync(TimeSpan delay, TimeProvider time)
     {

@@ -6,7 +6,7 @@ namespace Graft.Server;
 /// <summary>A server's external dependencies. In production, the real disk and SQLite.</summary>
 internal sealed record ServerDependencies
 {
-    /// <summary>Where the node stores its log and snapshots. If null, the data directory.</summary>
+    /// <summary>The storage for the node's log and snapshots. If null, the data directory is used.</summary>
     internal IDisk? Disk { get; init; }
 
     /// <summary>Creates the state machine.</summary>
@@ -25,7 +25,7 @@ internal sealed record ServerDependencies
     internal Func<ReadOnlyMemory<byte>, CommandSender?, ReadOnlyMemory<byte>> WithSender { get; init; } =
         static (command, _) => command;
 
-    /// <summary>Whether the cluster has agreed on its engine configuration, as far as this node knows.</summary>
+    /// <summary>Whether the cluster has agreed on the engine configuration, as far as this node knows.</summary>
     internal Func<bool> HasAgreed { get; init; } = static () => true;
 
     /// <summary>Whether the state machine supports <see cref="SqlWire.QueryFrom"/>.</summary>

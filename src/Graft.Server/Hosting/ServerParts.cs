@@ -15,9 +15,9 @@ internal sealed record ServerParts
     internal Func<NodeVitals, NodeVitals> Vitals { get; init; } = static vitals => vitals;
 
     /// <summary>
-    /// Gives away a file of the program's databases, by its name, where people want a backup of that and not of the
-    /// server's own database; null if there's no such program. The flag accepts this node's possibly stale copy. The
-    /// result is whether all of the program's databases have now been backed up.
+    /// Backs up a named database of the <c>graft run</c> application instead of the server's own database. Null if
+    /// there is no application. The Boolean argument allows this node's possibly stale copy to be used. Returns whether
+    /// all of the application's databases have now been backed up.
     /// </summary>
     internal Func<string?, bool, Stream, CancellationToken, Task<bool>>? BackUp { get; init; }
 

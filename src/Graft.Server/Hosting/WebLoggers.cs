@@ -5,8 +5,8 @@ namespace Graft.Server;
 /// <summary>The logger factory given to the web server.</summary>
 /// <remarks>
 /// If request logging is enabled at any level, the web server creates an activity and a scope for every request and
-/// flows them through all its work. This wrapper limits that cost to when every request is logged. Activity listeners
-/// still get their activities.
+/// propagates them through all request processing. This wrapper incurs that cost only when every request is logged.
+/// Activity listeners still get their activities.
 /// </remarks>
 /// <param name="loggers">The underlying factory, which this class doesn't dispose.</param>
 internal sealed class WebLoggers(ILoggerFactory loggers) : ILoggerFactory

@@ -103,7 +103,7 @@ internal static class HranaBatch
         }
     }
 
-    /// <summary>Whether a failure is an expected one and the client is still connected to receive it.</summary>
+    /// <summary>Whether a failure is an expected one and the client is still connected to receive the error.</summary>
     internal static bool IsKnown(Exception failure, CancellationToken cancellation) =>
         (failure is HranaException || Failures.IsKnown(failure)) && !cancellation.IsCancellationRequested;
 
@@ -166,7 +166,7 @@ internal static class HranaBatch
         }
     }
 
-    // Returns null if the batch isn't a recognized transaction, or its result exceeds the limit for one request. The
+    // Returns null if the batch isn't a recognized transaction, or the result exceeds the limit for one request. The
     // steps then run one by one.
     private static async ValueTask<StepOutcome[]?> TryRunKnownAsync(
         ISqlConnection connection,

@@ -2,8 +2,8 @@ namespace Graft.Server;
 
 /// <summary>A Hrana client.</summary>
 /// <param name="Caller">The authenticated user.</param>
-/// <param name="Asker">The user and address, by which the node shares its read connections fairly.</param>
-/// <param name="Share">The key by which the node shares its memory fairly.</param>
+/// <param name="Asker">The user and address, which are the key for sharing read connections fairly.</param>
+/// <param name="Share">The key for sharing the node's memory fairly.</param>
 internal sealed record HranaClient(Caller Caller, (string User, string Address) Asker, string Share)
 {
     internal static HranaClient Of(RequestContext exchange) => new(exchange.Caller, exchange.Asker, exchange.Share);

@@ -5,7 +5,7 @@ internal abstract record HranaCondition
 {
     /// <summary>Evaluates the condition.</summary>
     /// <param name="steps">
-    /// The outcomes of the earlier steps: true if it succeeded, false if it failed, null if it was skipped.
+    /// The outcome of each earlier step: true for success, false for failure, null for a skipped step.
     /// </param>
     /// <param name="isAutocommit">Whether no transaction is open.</param>
     internal abstract bool Holds(IReadOnlyList<bool?> steps, bool isAutocommit);

@@ -1,10 +1,10 @@
 namespace Graft.Server;
 
-/// <summary>A WebSocket cursor: a batch that runs only as far as its results are fetched.</summary>
+/// <summary>A WebSocket cursor: a batch that runs only as far as the client has fetched results.</summary>
 /// <param name="stream">The stream to run on.</param>
 /// <param name="steps">The steps of the batch.</param>
-/// <param name="gone">Canceled when the client disconnects.</param>
-internal sealed class HranaCursor(HranaStream stream, IReadOnlyList<HranaStep> steps, CancellationToken gone)
+/// <param name="aborted">Canceled when the client disconnects.</param>
+internal sealed class HranaCursor(HranaStream stream, IReadOnlyList<HranaStep> steps, CancellationToken aborted)
     : IAsyncDisposable
 {
     // Caps the size of one fetch: clients request a thousand entries, which may be large.
@@ -14,7 +14,7 @@ internal sealed class HranaCursor(HranaStream stream, IReadOnlyList<HranaStep> s
     private int _step = -1;
 
     private IAsyncEnumerator<HranaEntry> Entries =>
-        _entries ??= stream.StreamAsync(steps, gone).GetAsyncEnumerator(gone);
+        _entries ??= stream.StreamAsync(steps, aborted).GetAsyncEnumerator(aborted);
 
     /// <summary>Responds to a request for the next entries.</summary>
     internal async ValueTask RespondAsync(HranaRequest request, HranaWriter writer, int id)
@@ -34,7 +34,7 @@ internal sealed class HranaCursor(HranaStream stream, IReadOnlyList<HranaStep> s
     /// <summary>Runs the remaining steps, since the client sent them to be executed.</summary>
     internal async ValueTask CompleteAsync()
     {
-        // The last step has run once its first entry arrives, and its other entries aren't needed.
+        // A step has run once the step's first entry arrives, so the remaining entries of the last step aren't needed.
         while (_step < steps.Count - 1 && stream.Open() is null && await MoveNextAsync()) { }
     }
 
@@ -58,8 +58,8 @@ internal sealed class HranaCursor(HranaStream stream, IReadOnlyList<HranaStep> s
 
     private async ValueTask<bool> MoveNextAsync()
     {
-        bool isThere = await Entries.MoveNextAsync();
-        _step = isThere ? Entries.Current.Step : _step;
-        return isThere;
+        bool hasNext = await Entries.MoveNextAsync();
+        _step = hasNext ? Entries.Current.Step : _step;
+        return hasNext;
     }
 }

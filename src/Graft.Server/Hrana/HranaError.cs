@@ -63,8 +63,8 @@ internal sealed record HranaError(string Message, string Code)
     /// SQLite's extended result code, such as <c>SQLITE_CONSTRAINT_UNIQUE</c>, or null if there is none.
     /// </summary>
     /// <remarks>
-    /// libSQL's server sends <c>SQLITE_CONSTRAINT</c> as the code, and its clients compare against that. So the
-    /// extended code goes in a separate field, which they ignore.
+    /// libSQL's server sends <c>SQLITE_CONSTRAINT</c> as the code, and libSQL clients compare against that value. So
+    /// the extended code goes in a separate field, which those clients ignore.
     /// </remarks>
     internal string? ExtendedCode { get; init; }
 
@@ -80,7 +80,7 @@ internal sealed record HranaError(string Message, string Code)
     }
 
     /// <summary>
-    /// Converts a cluster failure. Clients retry on <c>SQLITE_BUSY</c>, so it is used only if the request had no
+    /// Converts a cluster failure. Clients retry on <c>SQLITE_BUSY</c>, so that code is used only if the request had no
     /// effect.
     /// </summary>
     internal static HranaError Of(Exception failure) =>

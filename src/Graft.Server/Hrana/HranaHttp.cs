@@ -3,13 +3,13 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>Hrana over HTTP: request pipelines and cursors.</summary>
-/// <param name="desk">The resources shared by all streams.</param>
+/// <param name="resources">The resources shared by all streams.</param>
 /// <param name="streams">Holds streams between requests.</param>
 /// <param name="logins">Authenticates requests.</param>
 /// <param name="relay">Forwards requests for streams on other nodes.</param>
 /// <param name="cluster">This node's view of the cluster.</param>
 internal sealed class HranaHttp(
-    HranaResources desk,
+    HranaResources resources,
     HranaStreamRegistry streams,
     HttpLogins logins,
     HranaRelay relay,
@@ -56,7 +56,10 @@ internal sealed class HranaHttp(
     {
         exchange.Admit(
             await logins.IdentifyAsync(exchange.Http)
-                ?? throw new HranaException("AUTH_FAILED", "this takes a login: Authorization: Bearer TOKEN")
+                ?? throw new HranaException(
+                    "AUTH_FAILED",
+                    "authentication required: send the header Authorization: Bearer TOKEN"
+                )
                 {
                     Status = StatusCodes.Status401Unauthorized,
                 }
@@ -64,7 +67,7 @@ internal sealed class HranaHttp(
         return await exchange.ReadBodyAsync();
     }
 
-    // Version 1 has no streams over HTTP, so each request gets its own connection.
+    // Version 1 has no streams over HTTP, so each request gets a new connection.
     private async Task RunSingleAsync(RequestContext exchange, HranaKind kind)
     {
         using var output = new PooledBufferWriter();
@@ -73,10 +76,10 @@ internal sealed class HranaHttp(
         {
             ReadOnlyMemory<byte> body = await AdmitAsync(exchange);
             var client = HranaClient.Of(exchange);
-            using RequestMemoryLease room = desk.RequestLeaseFor(client.Share);
-            HranaRequest request = HranaJsonReader.ReadSingle(body, kind, room);
+            using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
+            HranaRequest request = HranaJsonReader.ReadSingle(body, kind, lease);
             cluster.SetServedBy(exchange);
-            await using (var stream = new HttpStream(desk, client))
+            await using (var stream = new HttpStream(resources, client))
             {
                 await stream.RespondAsync(request, writer, exchange.Aborted);
             }
@@ -108,15 +111,15 @@ internal sealed class HranaHttp(
         {
             ReadOnlyMemory<byte> body = await AdmitAsync(exchange);
             var client = HranaClient.Of(exchange);
-            using RequestMemoryLease room = desk.RequestLeaseFor(client.Share);
+            using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
             IHranaReader reader = isProtobuf ? Protobuf : Json;
-            HranaPipeline pipeline = isCursor ? reader.ReadCursor(body, room) : reader.ReadPipeline(body, room);
+            HranaPipeline pipeline = isCursor ? reader.ReadCursor(body, lease) : reader.ReadPipeline(body, lease);
             using HranaWriter writer = isProtobuf
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
             if (
-                pipeline.Baton is { } elsewhere
-                && HranaStreamRegistry.OwnerOf(elsewhere) is { } owner
+                pipeline.Baton is { } baton
+                && HranaStreamRegistry.OwnerOf(baton) is { } owner
                 && owner != cluster.Node.Id
                 && await relay.TryForwardAsync(exchange, body, owner)
             )
@@ -129,9 +132,10 @@ internal sealed class HranaHttp(
             {
                 stream = await FindStreamAsync(pipeline.Baton, client, exchange.Aborted);
             }
-            catch (HranaException gone) when (gone.Status == StatusCodes.Status410Gone && KeepsLostStreams(exchange))
+            catch (HranaException exception)
+                when (exception.Status == StatusCodes.Status410Gone && KeepsLostStreams(exchange))
             {
-                EndStream(HranaError.Of(gone), pipeline, isCursor, writer);
+                EndStream(HranaError.Of(exception), pipeline, isCursor, writer);
                 await exchange.RespondLargeAsync(output, writer.ContentType);
                 return;
             }
@@ -152,8 +156,8 @@ internal sealed class HranaHttp(
         }
     }
 
-    // The Rust client reads a response only if the status is 200, and drops its baton only if the response has none. It
-    // would resend an expired baton forever.
+    // The Rust client reads a response only if the status is 200, and drops a baton only if the response contains no
+    // baton. Given an error status, that client would resend an expired baton forever.
     private static bool KeepsLostStreams(RequestContext exchange)
     {
         string version = exchange.Request.Headers["X-Libsql-Client-Version"].ToString();
@@ -187,31 +191,31 @@ internal sealed class HranaHttp(
     {
         if (baton is null)
         {
-            return new HttpStream(desk, client);
+            return new HttpStream(resources, client);
         }
 
         if (ConnectionNumbers.Read(baton, client.Caller.Name) is { } numbers)
         {
-            return new HttpStream(desk, client, numbers);
+            return new HttpStream(resources, client, numbers);
         }
 
         try
         {
             return await streams.TakeAsync(baton, client.Caller, cancellation);
         }
-        catch (HranaException gone)
-            when (gone.Status == StatusCodes.Status410Gone && HranaStreamRegistry.IsReplaceable(baton))
+        catch (HranaException exception)
+            when (exception.Status == StatusCodes.Status410Gone && HranaStreamRegistry.IsReplaceable(baton))
         {
-            return new HttpStream(desk, client, ConnectionNumbers.Lost);
+            return new HttpStream(resources, client, ConnectionNumbers.Lost);
         }
     }
 
-    // A stream without state isn't kept, so its client can continue on another node or hours later.
+    // A stream without state isn't kept, so the client can continue on another node or hours later.
     private async ValueTask RunAsync(
         HttpStream stream,
         IReadOnlyList<HranaRequest> requests,
         HranaWriter writer,
-        CancellationToken gone
+        CancellationToken cancellation
     )
     {
         bool isKept = false;
@@ -220,12 +224,12 @@ internal sealed class HranaHttp(
             writer.BeginPipeline();
             foreach (HranaRequest request in requests)
             {
-                await stream.RespondAsync(request, writer, gone);
+                await stream.RespondAsync(request, writer, cancellation);
             }
 
-            ConnectionNumbers? left = stream.Portable;
-            isKept = !stream.IsClosed && left is null;
-            string? baton = stream.IsClosed ? null : left?.ToBaton(stream.Client.Caller.Name) ?? streams.NewBaton();
+            ConnectionNumbers? portable = stream.Portable;
+            isKept = !stream.IsClosed && portable is null;
+            string? baton = stream.IsClosed ? null : portable?.ToBaton(stream.Client.Caller.Name) ?? streams.NewBaton();
             writer.EndPipeline(baton);
             if (isKept)
             {
@@ -241,8 +245,8 @@ internal sealed class HranaHttp(
         }
     }
 
-    // The client receives the baton before the steps have run. If it uses the baton before reading this whole response,
-    // that request waits for the cursor to finish.
+    // The client receives the baton before the steps have run. A request that uses the baton before the client has read
+    // this whole response waits for the cursor to finish.
     private async Task SendCursorAsync(
         RequestContext exchange,
         HttpStream stream,
@@ -251,24 +255,24 @@ internal sealed class HranaHttp(
     )
     {
         bool isKept = false;
-        string? drawn = null;
+        string? newBaton = null;
         try
         {
             HranaRequest resolved = stream.Resolve(request);
-            ConnectionNumbers? left = stream.Portable;
-            bool isReplaceable = left is not null && resolved.Steps.All(LeavesNumbers);
-            if (left is null || !resolved.Steps.All(OnlyReads))
+            ConnectionNumbers? portable = stream.Portable;
+            bool isReplaceable = portable is not null && resolved.Steps.All(LeavesNumbers);
+            if (portable is null || !resolved.Steps.All(OnlyReads))
             {
-                drawn = streams.NewBaton(isReplaceable);
-                streams.BeginCursor(drawn);
+                newBaton = streams.NewBaton(isReplaceable);
+                streams.BeginCursor(newBaton);
             }
 
-            string baton = drawn ?? left!.Value.ToBaton(exchange.Caller.Name);
+            string baton = newBaton ?? portable!.Value.ToBaton(exchange.Caller.Name);
             await SendCursorAsync(exchange, stream, resolved.Steps, writer, baton);
-            if (drawn is not null)
+            if (newBaton is not null)
             {
                 isKept = true;
-                await streams.KeepAsync(drawn, stream);
+                await streams.KeepAsync(newBaton, stream);
             }
         }
         finally
@@ -278,9 +282,9 @@ internal sealed class HranaHttp(
                 await stream.DisposeAsync();
             }
 
-            if (drawn is not null)
+            if (newBaton is not null)
             {
-                streams.EndCursor(drawn);
+                streams.EndCursor(newBaton);
             }
         }
     }

@@ -17,29 +17,31 @@ internal sealed class HranaJsonReader : IHranaReader
     public HranaPipeline ReadCursor(ReadOnlyMemory<byte> body, RequestMemoryLease room) =>
         Read(body, room, ReadPipeline) is { Requests: [{ Kind: HranaKind.Batch }] } cursor
             ? cursor
-            : throw Malformed("a cursor has no batch");
+            : throw Malformed("a cursor request must contain a batch");
 
     /// <summary>Parses the body of a standalone version 1 request.</summary>
     /// <param name="body">The request body.</param>
     /// <param name="kind">The expected kind: a statement or a batch.</param>
-    /// <param name="room">The request's memory lease.</param>
+    /// <param name="lease">The request's memory lease.</param>
     /// <exception cref="HranaException">The body isn't such a request.</exception>
-    internal static HranaRequest ReadSingle(ReadOnlyMemory<byte> body, HranaKind kind, RequestMemoryLease room) =>
-        Read(body, room, ReadPipeline) is { Requests: [var request] } && request.Kind == kind
+    internal static HranaRequest ReadSingle(ReadOnlyMemory<byte> body, HranaKind kind, RequestMemoryLease lease) =>
+        Read(body, lease, ReadPipeline) is { Requests: [var request] } && request.Kind == kind
             ? request
-            : throw Malformed($"the body has no {(kind == HranaKind.Execute ? "stmt" : "batch")}");
+            : throw Malformed(
+                $"the request body must contain the field '{(kind == HranaKind.Execute ? "stmt" : "batch")}'"
+            );
 
     public HranaMessage ReadMessage(ReadOnlyMemory<byte> body, RequestMemoryLease room) =>
         Read(body, room, ReadMessage);
 
-    private static T Read<T>(ReadOnlyMemory<byte> body, RequestMemoryLease room, Reading<T> read)
+    private static T Read<T>(ReadOnlyMemory<byte> body, RequestMemoryLease lease, Reading<T> read)
     {
         var json = new Utf8JsonReader(body.Span);
         try
         {
             json.Read();
-            T value = read(ref json, new Source(body, room));
-            return json.Read() ? throw Malformed("something stands behind the object") : value;
+            T value = read(ref json, new Source(body, lease));
+            return json.Read() ? throw Malformed("unexpected data after the top-level object") : value;
         }
         catch (JsonException malformed)
         {
@@ -48,11 +50,11 @@ internal sealed class HranaJsonReader : IHranaReader
         catch (InvalidOperationException)
         {
             // Utf8JsonReader throws this for a token of the wrong type or a string that isn't valid UTF-8.
-            throw Malformed("a value has another type than the protocol says, or a text isn't UTF-8");
+            throw Malformed("a value has the wrong type, or a string is not valid UTF-8");
         }
-        catch (Exception number) when (number is FormatException or OverflowException)
+        catch (Exception exception) when (exception is FormatException or OverflowException)
         {
-            throw Malformed("a number is out of its range");
+            throw Malformed("a number is invalid or out of range");
         }
     }
 
@@ -119,7 +121,7 @@ internal sealed class HranaJsonReader : IHranaReader
         {
             "hello" => new HranaMessage(0, null, token),
             "request" when request is not null => new HranaMessage(id, request),
-            _ => throw Malformed($"there is no message of type '{type}'"),
+            _ => throw Malformed($"unknown or incomplete message of type '{type}'"),
         };
     }
 
@@ -165,8 +167,9 @@ internal sealed class HranaJsonReader : IHranaReader
         }
 
         HranaKind kind = HranaNames.KindOf(type);
-        return kind == HranaKind.None ? throw Malformed($"there is no request of type '{type}'")
-            : kind == HranaKind.Execute && request.Statement is null ? throw Malformed("execute has no stmt")
+        return kind == HranaKind.None ? throw Malformed($"unknown request type '{type}'")
+            : kind == HranaKind.Execute && request.Statement is null
+                ? throw Malformed("an execute request must contain the field 'stmt'")
             : request with { Kind = kind, Text = text };
     }
 
@@ -210,7 +213,7 @@ internal sealed class HranaJsonReader : IHranaReader
             }
         }
 
-        return new HranaStep(condition, statement ?? throw Malformed("a step has no stmt"));
+        return new HranaStep(condition, statement ?? throw Malformed("a batch step must contain the field 'stmt'"));
     }
 
     // The recursion is bounded, because the reader limits JSON to 64 levels.
@@ -220,8 +223,8 @@ internal sealed class HranaJsonReader : IHranaReader
         source.Room.CountValue();
         string? type = null;
         long step = -1;
-        HranaCondition? one = null;
-        IReadOnlyList<HranaCondition> several = [];
+        HranaCondition? operand = null;
+        IReadOnlyList<HranaCondition> operands = [];
         while (NextField(ref json, out string name))
         {
             switch (name)
@@ -233,10 +236,10 @@ internal sealed class HranaJsonReader : IHranaReader
                     step = json.GetUInt32();
                     break;
                 case "cond":
-                    one = ReadCondition(ref json, source);
+                    operand = ReadCondition(ref json, source);
                     break;
                 case "conds":
-                    several = ReadList(ref json, source, ReadCondition);
+                    operands = ReadList(ref json, source, ReadCondition);
                     break;
                 default:
                     json.Skip();
@@ -248,11 +251,11 @@ internal sealed class HranaJsonReader : IHranaReader
         {
             "ok" => new HranaCondition.Ok(step),
             "error" => new HranaCondition.Error(step),
-            "not" when one is not null => new HranaCondition.Not(one),
-            "and" => new HranaCondition.And(several),
-            "or" => new HranaCondition.Or(several),
+            "not" when operand is not null => new HranaCondition.Not(operand),
+            "and" => new HranaCondition.And(operands),
+            "or" => new HranaCondition.Or(operands),
             "is_autocommit" => new HranaCondition.IsAutocommit(),
-            _ => throw Malformed($"there is no condition of type '{type}'"),
+            _ => throw Malformed($"unknown or incomplete condition of type '{type}'"),
         };
     }
 
@@ -296,14 +299,14 @@ internal sealed class HranaJsonReader : IHranaReader
     {
         ExpectObject(json);
         source.Room.CountValue();
-        string? called = null;
+        string? argumentName = null;
         SqlValue value = SqlValue.Null;
         while (NextField(ref json, out string name))
         {
             switch (name)
             {
                 case "name":
-                    called = json.GetString();
+                    argumentName = json.GetString();
                     break;
                 case "value":
                     value = ReadValue(ref json, source);
@@ -314,7 +317,7 @@ internal sealed class HranaJsonReader : IHranaReader
             }
         }
 
-        return (called ?? throw Malformed("a named argument has no name"), value);
+        return (argumentName ?? throw Malformed("a named argument must contain the field 'name'"), value);
     }
 
     private static SqlValue ReadValue(ref Utf8JsonReader json, Source source)
@@ -352,11 +355,11 @@ internal sealed class HranaJsonReader : IHranaReader
             ("float", _, { } real) => SqlValue.FromReal(real),
             ("text", { } letters, _) => SqlValue.FromText(letters),
             ("blob", { } base64, _) => SqlValue.FromBlob(ReadBase64(base64.Span)),
-            _ => throw Malformed($"a value of type '{type}' isn't one, or lacks what it is"),
+            _ => throw Malformed($"unknown value type '{type}', or the value is missing or has the wrong JSON type"),
         };
     }
 
-    // Padding is optional: some clients omit it.
+    // Base64 padding is optional, because some clients send none.
     private static byte[] ReadBase64(ReadOnlySpan<byte> text)
     {
         text = text.TrimEnd((byte)'=');
@@ -366,7 +369,7 @@ internal sealed class HranaJsonReader : IHranaReader
         byte[] bytes = new byte[Base64.GetMaxDecodedFromUtf8Length(padded.Length)];
         return Base64.DecodeFromUtf8(padded, bytes, out _, out int written) == System.Buffers.OperationStatus.Done
             ? bytes[..written]
-            : throw Malformed("a blob isn't in base64");
+            : throw Malformed("a blob is not valid base64");
     }
 
     private static int? ReadId(ref Utf8JsonReader json) =>
@@ -382,7 +385,7 @@ internal sealed class HranaJsonReader : IHranaReader
 
         if (json.TokenType != JsonTokenType.String)
         {
-            throw Malformed("a text was expected");
+            throw Malformed("expected a string");
         }
 
         if (json.ValueIsEscaped)
@@ -393,7 +396,7 @@ internal sealed class HranaJsonReader : IHranaReader
 
         return Utf8.IsValid(json.ValueSpan)
             ? source.Body.Slice((int)json.TokenStartIndex + 1, json.ValueSpan.Length)
-            : throw Malformed("a text isn't UTF-8; send it as a blob");
+            : throw Malformed("a string is not valid UTF-8; send binary data as a blob");
     }
 
     private static List<T> ReadList<T>(ref Utf8JsonReader json, Source source, Reading<T> read)
@@ -406,7 +409,7 @@ internal sealed class HranaJsonReader : IHranaReader
 
         if (json.TokenType != JsonTokenType.StartArray)
         {
-            throw Malformed("an array was expected");
+            throw Malformed("expected an array");
         }
 
         while (json.Read() && json.TokenType != JsonTokenType.EndArray)
@@ -421,7 +424,7 @@ internal sealed class HranaJsonReader : IHranaReader
     {
         if (json.TokenType != JsonTokenType.StartObject)
         {
-            throw Malformed("an object was expected");
+            throw Malformed("expected an object");
         }
     }
 
@@ -433,8 +436,8 @@ internal sealed class HranaJsonReader : IHranaReader
         return json.TokenType == JsonTokenType.PropertyName && json.Read();
     }
 
-    private static HranaException Malformed(string why) =>
-        new(HranaException.Malformed, $"this isn't Hrana's JSON: {why}");
+    private static HranaException Malformed(string reason) =>
+        new(HranaException.Malformed, $"invalid Hrana JSON: {reason}");
 
     private sealed record Source(ReadOnlyMemory<byte> Body, RequestMemoryLease Room);
 }

@@ -100,7 +100,7 @@ internal sealed class HranaJsonWriter : HranaWriter
         _json.WriteStartObject();
         WriteFields(error);
 
-        // libSQL's server sends only this field, and its Go client reads no other.
+        // libSQL's server sends only this field, and libSQL's Go client reads no other.
         _json.WriteString("error", error.Message);
         _json.WriteEndObject();
         _json.Flush();
@@ -344,8 +344,8 @@ internal sealed class HranaJsonWriter : HranaWriter
                 _json.WriteNumber("value", value.Real);
                 break;
             case SqlValueKind.Real:
-                // JSON has no infinity, so send it as text. The Go and Rust clients reject the whole response if a
-                // number is out of range. The Rust and JavaScript clients do the same for a null float, which is what
+                // JSON can't represent infinity, so send the value as text. The Go and Rust clients reject the whole
+                // response if a number is out of range. The Rust and JavaScript clients also reject the null float that
                 // libSQL's server sends.
                 _json.WriteString("type", "text");
                 _json.WriteString("value", value.Real.ToString(CultureInfo.InvariantCulture));

@@ -21,11 +21,11 @@ internal static class HranaNames
     ];
 
     /// <summary>Returns the kind with this name, or <see cref="HranaKind.None"/>.</summary>
-    internal static HranaKind KindOf(string? name) => Array.Find(All, one => one.Name == name).Kind;
+    internal static HranaKind KindOf(string? name) => Array.Find(All, entry => entry.Name == name).Kind;
 
     /// <summary>Returns the kind with this field number, or <see cref="HranaKind.None"/>.</summary>
     internal static HranaKind KindOf(int number, bool isSocket) =>
-        Array.Find(All, one => (isSocket ? one.OverSocket : one.OverHttp) == number && number > 0).Kind;
+        Array.Find(All, entry => (isSocket ? entry.OverSocket : entry.OverHttp) == number && number > 0).Kind;
 
     internal static string NameOf(HranaKind kind, bool isSocket) => Find(kind, isSocket).Name;
 
@@ -33,5 +33,5 @@ internal static class HranaNames
         isSocket ? Find(kind, isSocket).OverSocket : Find(kind, isSocket).OverHttp;
 
     private static (HranaKind Kind, string Name, int OverHttp, int OverSocket) Find(HranaKind kind, bool isSocket) =>
-        Array.Find(All, one => one.Kind == kind && (isSocket ? one.OverSocket : one.OverHttp) > 0);
+        Array.Find(All, entry => entry.Kind == kind && (isSocket ? entry.OverSocket : entry.OverHttp) > 0);
 }

@@ -8,7 +8,7 @@ namespace Graft.Server;
 /// </summary>
 /// <remarks>
 /// libSQL's server reads the namespace from two headers and from the path (<c>libsql-server/src/http/user/</c>,
-/// <c>db_factory.rs</c> and <c>mod.rs</c>). It also uses the first label of the host name, which cannot be
+/// <c>db_factory.rs</c> and <c>mod.rs</c>). That server also uses the first label of the host name, which cannot be
 /// distinguished from an ordinary host name and is therefore not checked here.
 /// </remarks>
 internal static class HranaNamespaces

@@ -69,7 +69,7 @@ internal sealed class HranaProtobufReader : IHranaReader
             };
         }
 
-        return message ?? throw ProtobufFields.Malformed("the message is neither hello nor a request");
+        return message ?? throw ProtobufFields.Malformed("the message must be a hello or a request");
     }
 
     private static string? ReadToken(ProtobufFields fields)
@@ -94,23 +94,23 @@ internal sealed class HranaProtobufReader : IHranaReader
         return id;
     }
 
-    private static HranaRequest ReadRequest(ProtobufFields fields, bool isSocket, RequestMemoryLease room)
+    private static HranaRequest ReadRequest(ProtobufFields fields, bool isSocket, RequestMemoryLease lease)
     {
-        room.CountValue();
+        lease.CountValue();
         HranaRequest? request = null;
         while (fields.Read())
         {
             HranaKind kind = HranaNames.KindOf(fields.Field, isSocket);
             if (kind != HranaKind.None)
             {
-                request = ReadBody(kind, fields.Message(), isSocket, room);
+                request = ReadBody(kind, fields.Message(), isSocket, lease);
             }
         }
 
-        return request ?? throw ProtobufFields.Malformed("there is no such request");
+        return request ?? throw ProtobufFields.Malformed("the request type is missing or unknown");
     }
 
-    private static HranaRequest ReadBody(HranaKind kind, ProtobufFields fields, bool isSocket, RequestMemoryLease room)
+    private static HranaRequest ReadBody(HranaKind kind, ProtobufFields fields, bool isSocket, RequestMemoryLease lease)
     {
         var request = new HranaRequest(kind);
 
@@ -124,10 +124,10 @@ internal sealed class HranaProtobufReader : IHranaReader
             request = (kind, field) switch
             {
                 (_, 0) => request with { StreamId = fields.Int32() },
-                (HranaKind.Execute, 1) => request with { Statement = ReadStatement(fields.Message(), room) },
+                (HranaKind.Execute, 1) => request with { Statement = ReadStatement(fields.Message(), lease) },
                 (HranaKind.Batch, 1) or (HranaKind.OpenCursor, 2) => request with
                 {
-                    Steps = ReadBatch(fields.Message(), room),
+                    Steps = ReadBatch(fields.Message(), lease),
                 },
                 (HranaKind.OpenCursor or HranaKind.CloseCursor or HranaKind.FetchCursor, 1) => request with
                 {
@@ -153,7 +153,9 @@ internal sealed class HranaProtobufReader : IHranaReader
         // Protobuf omits fields that are zero or empty.
         return kind switch
         {
-            HranaKind.Execute when request.Statement is null => throw ProtobufFields.Malformed("execute has no stmt"),
+            HranaKind.Execute when request.Statement is null => throw ProtobufFields.Malformed(
+                "an execute request must contain the field 'stmt'"
+            ),
             HranaKind.StoreSql or HranaKind.CloseSql => request with
             {
                 Text = new HranaText(request.Text.Sql ?? ReadOnlyMemory<byte>.Empty, request.Text.Id ?? 0),
@@ -162,21 +164,21 @@ internal sealed class HranaProtobufReader : IHranaReader
         };
     }
 
-    private static List<HranaStep> ReadBatch(ProtobufFields fields, RequestMemoryLease room)
+    private static List<HranaStep> ReadBatch(ProtobufFields fields, RequestMemoryLease lease)
     {
         List<HranaStep> steps = [];
         while (fields.Read())
         {
             if (fields.Field == 1)
             {
-                steps.Add(ReadStep(fields.Message(), room));
+                steps.Add(ReadStep(fields.Message(), lease));
             }
         }
 
         return steps;
     }
 
-    private static HranaStep ReadStep(ProtobufFields fields, RequestMemoryLease room)
+    private static HranaStep ReadStep(ProtobufFields fields, RequestMemoryLease lease)
     {
         HranaCondition? condition = null;
         HranaStatement? statement = null;
@@ -185,25 +187,28 @@ internal sealed class HranaProtobufReader : IHranaReader
             switch (fields.Field)
             {
                 case 1:
-                    condition = ReadCondition(fields.Message(), room, 0);
+                    condition = ReadCondition(fields.Message(), lease, 0);
                     break;
                 case 2:
-                    statement = ReadStatement(fields.Message(), room);
+                    statement = ReadStatement(fields.Message(), lease);
                     break;
                 default:
                     break;
             }
         }
 
-        return new HranaStep(condition, statement ?? throw ProtobufFields.Malformed("a step has no stmt"));
+        return new HranaStep(
+            condition,
+            statement ?? throw ProtobufFields.Malformed("a batch step must contain the field 'stmt'")
+        );
     }
 
-    private static HranaCondition ReadCondition(ProtobufFields fields, RequestMemoryLease room, int depth)
+    private static HranaCondition ReadCondition(ProtobufFields fields, RequestMemoryLease lease, int depth)
     {
-        room.CountValue();
+        lease.CountValue();
         if (depth > DepthMax)
         {
-            throw ProtobufFields.Malformed("a condition is too deep");
+            throw ProtobufFields.Malformed("a condition is nested too deeply");
         }
 
         HranaCondition? condition = null;
@@ -213,34 +218,34 @@ internal sealed class HranaProtobufReader : IHranaReader
             {
                 1 => new HranaCondition.Ok((long)Math.Min(fields.UInt64(), uint.MaxValue)),
                 2 => new HranaCondition.Error((long)Math.Min(fields.UInt64(), uint.MaxValue)),
-                3 => new HranaCondition.Not(ReadCondition(fields.Message(), room, depth + 1)),
-                4 => new HranaCondition.And(ReadConditions(fields.Message(), room, depth + 1)),
-                5 => new HranaCondition.Or(ReadConditions(fields.Message(), room, depth + 1)),
+                3 => new HranaCondition.Not(ReadCondition(fields.Message(), lease, depth + 1)),
+                4 => new HranaCondition.And(ReadConditions(fields.Message(), lease, depth + 1)),
+                5 => new HranaCondition.Or(ReadConditions(fields.Message(), lease, depth + 1)),
                 6 => new HranaCondition.IsAutocommit(),
                 _ => condition,
             };
         }
 
-        return condition ?? throw ProtobufFields.Malformed("there is no such condition");
+        return condition ?? throw ProtobufFields.Malformed("the condition type is missing or unknown");
     }
 
-    private static List<HranaCondition> ReadConditions(ProtobufFields fields, RequestMemoryLease room, int depth)
+    private static List<HranaCondition> ReadConditions(ProtobufFields fields, RequestMemoryLease lease, int depth)
     {
         List<HranaCondition> conditions = [];
         while (fields.Read())
         {
             if (fields.Field == 1)
             {
-                conditions.Add(ReadCondition(fields.Message(), room, depth));
+                conditions.Add(ReadCondition(fields.Message(), lease, depth));
             }
         }
 
         return conditions;
     }
 
-    private static HranaStatement ReadStatement(ProtobufFields fields, RequestMemoryLease room)
+    private static HranaStatement ReadStatement(ProtobufFields fields, RequestMemoryLease lease)
     {
-        room.CountValue();
+        lease.CountValue();
         var text = default(HranaText);
         List<SqlValue> positional = [];
         List<(string, SqlValue)> named = [];
@@ -256,10 +261,10 @@ internal sealed class HranaProtobufReader : IHranaReader
                     text = text with { Id = fields.Int32() };
                     break;
                 case 3:
-                    positional.Add(ReadValue(fields.Message(), room));
+                    positional.Add(ReadValue(fields.Message(), lease));
                     break;
                 case 4:
-                    named.Add(ReadNamed(fields.Message(), room));
+                    named.Add(ReadNamed(fields.Message(), lease));
                     break;
                 case 5:
                     wantsRows = fields.Bool();
@@ -272,9 +277,9 @@ internal sealed class HranaProtobufReader : IHranaReader
         return new HranaStatement(text, positional, named, wantsRows);
     }
 
-    private static (string Name, SqlValue Value) ReadNamed(ProtobufFields fields, RequestMemoryLease room)
+    private static (string Name, SqlValue Value) ReadNamed(ProtobufFields fields, RequestMemoryLease lease)
     {
-        room.CountValue();
+        lease.CountValue();
         string name = "";
         SqlValue value = SqlValue.Null;
         while (fields.Read())
@@ -285,7 +290,7 @@ internal sealed class HranaProtobufReader : IHranaReader
                     name = fields.String();
                     break;
                 case 2:
-                    value = ReadValue(fields.Message(), room);
+                    value = ReadValue(fields.Message(), lease);
                     break;
                 default:
                     break;
@@ -295,9 +300,9 @@ internal sealed class HranaProtobufReader : IHranaReader
         return (name, value);
     }
 
-    private static SqlValue ReadValue(ProtobufFields fields, RequestMemoryLease room)
+    private static SqlValue ReadValue(ProtobufFields fields, RequestMemoryLease lease)
     {
-        room.CountValue();
+        lease.CountValue();
         SqlValue? value = null;
         while (fields.Read())
         {
@@ -312,6 +317,6 @@ internal sealed class HranaProtobufReader : IHranaReader
             };
         }
 
-        return value ?? throw ProtobufFields.Malformed("there is no such value");
+        return value ?? throw ProtobufFields.Malformed("the value type is missing or unknown");
     }
 }

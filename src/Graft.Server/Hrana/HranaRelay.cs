@@ -10,7 +10,7 @@ namespace Graft.Server;
 /// with <c>base_url</c> doesn't work because the Go and Rust clients keep that address forever.
 /// </summary>
 /// <param name="cluster">Provides the nodes' addresses.</param>
-/// <param name="network">Connects the way nodes do, with the same certificates.</param>
+/// <param name="network">Opens connections with the same transport and certificates that nodes use.</param>
 internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDisposable
 {
     // Every node accepts this Host header.
@@ -81,8 +81,8 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
             }
 
             exchange.Response.ContentLength = response.Content.Headers.ContentLength;
-            await using Stream answer = await response.Content.ReadAsStreamAsync(exchange.Aborted);
-            await answer.CopyToAsync(exchange.Response.Body, exchange.Aborted);
+            await using Stream responseBody = await response.Content.ReadAsStreamAsync(exchange.Aborted);
+            await responseBody.CopyToAsync(exchange.Response.Body, exchange.Aborted);
             return true;
         }
         catch (HttpRequestException lost) when (lost.HttpRequestError == HttpRequestError.ConnectionError)
@@ -93,8 +93,8 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
         {
             throw new HranaException(
                 "OUTCOME_UNKNOWN",
-                $"node {owner}, which has the stream, was asked, and its answer was lost; if you have sent COMMIT, "
-                    + "look whether that has taken effect"
+                $"the request was forwarded to node {owner}, which holds the stream, but the response was lost. "
+                    + "The outcome is unknown. If you sent COMMIT, check whether it was applied"
             )
             {
                 Status = StatusCodes.Status504GatewayTimeout,

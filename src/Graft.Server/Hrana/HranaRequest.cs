@@ -22,7 +22,7 @@ internal enum HranaKind
     GetAutocommit,
 }
 
-/// <summary>A request on a stream. Fields that don't apply to its kind are zero or null.</summary>
+/// <summary>A request on a stream. Fields that don't apply to the request type are zero or null.</summary>
 /// <param name="Kind">The request type.</param>
 internal sealed record HranaRequest(HranaKind Kind)
 {
@@ -44,12 +44,12 @@ internal sealed record HranaRequest(HranaKind Kind)
     internal IReadOnlyList<HranaStep> Steps { get; init; } = [];
 }
 
-/// <summary>A SQL text, given either inline or by the id under which it was stored.</summary>
+/// <summary>A SQL text, given either inline or by the ID from an earlier <c>store_sql</c> request.</summary>
 /// <param name="Sql">The text as valid UTF-8, or null if absent.</param>
 /// <param name="Id">The id of the stored text, or null if absent.</param>
 internal readonly record struct HranaText(ReadOnlyMemory<byte>? Sql, int? Id);
 
-/// <summary>A statement with its arguments.</summary>
+/// <summary>A statement with arguments.</summary>
 /// <param name="Text">The SQL text.</param>
 /// <param name="Positional">The values of parameters 1, 2, 3 and so on.</param>
 /// <param name="Named">Values by parameter name. The name's prefix character is optional.</param>
@@ -62,7 +62,7 @@ internal sealed record HranaStatement(
 );
 
 /// <summary>A step of a batch.</summary>
-/// <param name="Condition">The condition under which it runs, or null to always run.</param>
+/// <param name="Condition">The condition under which the step runs, or null to always run.</param>
 /// <param name="Statement">The statement.</param>
 internal sealed record HranaStep(HranaCondition? Condition, HranaStatement Statement);
 

@@ -3,16 +3,16 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>The resources shared by all Hrana streams on this node: the database and the per-client quotas.</summary>
-/// <param name="open">Opens a connection, with a memory lease for its results.</param>
+/// <param name="open">Opens a connection, given a memory lease for the connection's results.</param>
 /// <param name="database">Describes statements.</param>
 /// <param name="bodies">The memory budget for requests.</param>
-/// <param name="answers">The memory budget for large responses.</param>
+/// <param name="responses">The memory budget for large responses.</param>
 /// <param name="options">The limits.</param>
 internal sealed class HranaResources(
     Func<HranaClient, ResponseMemoryLease, ISqlConnection> open,
     ISqlDatabase database,
     MemoryBudget bodies,
-    MemoryBudget answers,
+    MemoryBudget responses,
     ServerOptions options
 )
 {
@@ -23,14 +23,14 @@ internal sealed class HranaResources(
     private const int SmallResponseBytes = 64 * 1024;
 
     /// <summary>The error message for a WebSocket rejected because of the limit.</summary>
-    internal const string TooManySockets = "too many WebSockets are open; try again later";
+    internal const string TooManySockets = "too many WebSocket connections are open; retry later";
 
     // A stream costs about as much as an HTTP connection.
     private readonly MemoryBudget _streamSlots = new(options.HttpConnectionsMax);
     private readonly MemoryBudget _texts = new(TextsBytesMax);
 
     /// <summary>
-    /// The quota of WebSockets. Each one occupies an HTTP connection slot and can't be evicted from it while idle.
+    /// The quota of WebSockets. Each WebSocket occupies an HTTP connection slot and can't be evicted, even while idle.
     /// </summary>
     internal MemoryBudget Sockets { get; } = new(Math.Max(1, options.HttpConnectionsMax / 2));
 
@@ -38,17 +38,20 @@ internal sealed class HranaResources(
 
     /// <summary>Opens a connection. The caller must call <see cref="CloseAsync"/>.</summary>
     /// <exception cref="HranaException">The client has too many open streams.</exception>
-    internal ISqlConnection Open(HranaClient client, ResponseMemoryLease room)
+    internal ISqlConnection Open(HranaClient client, ResponseMemoryLease lease)
     {
         if (!_streamSlots.TryReserve(client.Share, 1))
         {
-            throw new HranaException("STREAM_TOO_MANY", "too many streams are open; close some, or try again later")
+            throw new HranaException(
+                "STREAM_TOO_MANY",
+                "too many streams are open; close unused streams, or retry later"
+            )
             {
                 Status = 503,
             };
         }
 
-        return open(client, room);
+        return open(client, lease);
     }
 
     internal async ValueTask CloseAsync(ISqlConnection connection, HranaClient client)
@@ -68,7 +71,7 @@ internal sealed class HranaResources(
 
     /// <summary>Creates the memory lease for a stream's results.</summary>
     internal ResponseMemoryLease ResponseLeaseFor(HranaClient client) =>
-        new(answers, client.Share, options.DefaultTimeout);
+        new(responses, client.Share, options.DefaultTimeout);
 
     /// <summary>Creates an empty set of stored SQL texts.</summary>
     internal HranaTexts TextsFor(HranaClient client) => new(_texts, client.Share, options.RequestBytesMax);
@@ -89,15 +92,15 @@ internal sealed class HranaResources(
             );
 
     /// <summary>
-    /// Sends a response that stays in memory until the client has read it. A large one first waits for a memory
+    /// Sends a response, which stays in memory until the client has read it. A large response first waits for a memory
     /// reservation.
     /// </summary>
     internal async ValueTask SendAsync(long bytes, string share, Func<ValueTask> send, CancellationToken cancellation)
     {
-        long counted = bytes > SmallResponseBytes ? Math.Min(bytes, answers.PerOwnerMax) : 0;
+        long counted = bytes > SmallResponseBytes ? Math.Min(bytes, responses.PerOwnerMax) : 0;
         if (counted > 0)
         {
-            await answers.ReserveAsync(share, counted, cancellation);
+            await responses.ReserveAsync(share, counted, cancellation);
         }
 
         try
@@ -106,7 +109,7 @@ internal sealed class HranaResources(
         }
         finally
         {
-            answers.Release(share, counted);
+            responses.Release(share, counted);
         }
     }
 }

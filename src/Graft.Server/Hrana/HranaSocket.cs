@@ -6,16 +6,16 @@ using Graft.Sqlite;
 
 namespace Graft.Server;
 
-/// <summary>A Hrana WebSocket. Reads its messages and sends the responses in the order they become ready.</summary>
+/// <summary>A Hrana WebSocket. Reads messages and sends the responses in the order they become ready.</summary>
 /// <param name="socket">The socket.</param>
-/// <param name="exchange">The HTTP request that opened it.</param>
-/// <param name="desk">The resources shared by all streams.</param>
+/// <param name="exchange">The HTTP request that opened the socket.</param>
+/// <param name="resources">The resources shared by all streams.</param>
 /// <param name="logins">Authenticates the client.</param>
 /// <param name="isProtobuf">Whether messages are in protobuf rather than JSON.</param>
 internal sealed class HranaSocket(
     WebSocket socket,
     RequestContext exchange,
-    HranaResources desk,
+    HranaResources resources,
     HttpLogins logins,
     bool isProtobuf
 ) : IAsyncDisposable
@@ -27,11 +27,13 @@ internal sealed class HranaSocket(
     // RFC 6455, section 5.5: a control frame carries at most 125 bytes, two of which are the close code.
     private const int ReasonBytesMax = 123;
 
-    // The longest allowed pause within a message. Clients normally send one without pausing.
+    // The longest allowed pause within a message. Clients normally send a message without pausing.
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(15);
 
     private readonly IHranaReader _reader = isProtobuf ? new HranaProtobufReader() : new HranaJsonReader();
-    private readonly CancellationTokenSource _gone = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted);
+    private readonly CancellationTokenSource _aborted = CancellationTokenSource.CreateLinkedTokenSource(
+        exchange.Aborted
+    );
     private readonly CancellationTokenSource _helloTimeout = new(UnauthenticatedLimits.TimeMax);
     private readonly SemaphoreSlim _outstanding = new(OutstandingMax);
     private readonly SemaphoreSlim _sending = new(1);
@@ -45,7 +47,7 @@ internal sealed class HranaSocket(
 
     private WebSocketMessageType MessageType => isProtobuf ? WebSocketMessageType.Binary : WebSocketMessageType.Text;
 
-    /// <summary>Serves the socket until either side closes it.</summary>
+    /// <summary>Serves the socket until the client or the server closes the connection.</summary>
     /// <param name="stopping">Canceled when the server stops.</param>
     internal async Task RunAsync(CancellationToken stopping)
     {
@@ -64,11 +66,12 @@ internal sealed class HranaSocket(
             }
             catch (OverloadedException unavailable)
             {
-                // The accounts are no longer current. Requests in progress are answered before the socket closes.
+                // This node's copy of the accounts is no longer current. Requests in progress complete before the
+                // socket closes.
                 await DrainAsync();
                 await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, unavailable.Message);
             }
-            catch (Exception over) when (over is OperationCanceledException or WebSocketException)
+            catch (Exception exception) when (exception is OperationCanceledException or WebSocketException)
             {
                 // The client disconnected, or the server is stopping.
             }
@@ -84,22 +87,22 @@ internal sealed class HranaSocket(
     /// <summary>Cancels requests in progress and closes the streams. Open transactions are rolled back.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _gone.CancelAsync();
+        await _aborted.CancelAsync();
         await DrainAsync();
         await (_streams?.DisposeAsync() ?? ValueTask.CompletedTask);
-        desk.Sockets.Release(_slotOwner ?? "", _slotOwner is null ? 0 : 1);
-        _gone.Dispose();
+        resources.Sockets.Release(_slotOwner ?? "", _slotOwner is null ? 0 : 1);
+        _aborted.Dispose();
         _helloTimeout.Dispose();
         _outstanding.Dispose();
         _sending.Dispose();
     }
 
-    // Completes the requests in progress. The client sends the remaining ones to another node.
+    // Completes the requests in progress. The client sends the remaining requests to another node.
     private async Task StopAsync()
     {
         await DrainAsync();
         await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "this node is stopping");
-        await _gone.CancelAsync();
+        await _aborted.CancelAsync();
     }
 
     private Task DrainAsync()
@@ -113,7 +116,7 @@ internal sealed class HranaSocket(
     // Acquires every permit, so that no new request can start.
     private async Task AcquireAllPermitsAsync()
     {
-        for (int place = 0; place < OutstandingMax; place++)
+        for (int i = 0; i < OutstandingMax; i++)
         {
             await _outstanding.WaitAsync(CancellationToken.None);
         }
@@ -122,60 +125,66 @@ internal sealed class HranaSocket(
     // Waits with a zero-byte read, so an idle socket holds no buffer.
     private async ValueTask<bool> ReceiveAsync()
     {
-        bool isStranger = _client is null;
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(
-            _gone.Token,
-            isStranger ? _helloTimeout.Token : CancellationToken.None
+        bool isUnauthenticated = _client is null;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(
+            _aborted.Token,
+            isUnauthenticated ? _helloTimeout.Token : CancellationToken.None
         );
-        ValueWebSocketReceiveResult piece = await socket.ReceiveAsync(Memory<byte>.Empty, late.Token);
+        ValueWebSocketReceiveResult piece = await socket.ReceiveAsync(Memory<byte>.Empty, timeout.Token);
         if (piece.MessageType == WebSocketMessageType.Close)
         {
             return false;
         }
 
-        await _outstanding.WaitAsync(_gone.Token);
-        RequestMemoryLease? room = desk.RequestLeaseFor(_client?.Share ?? exchange.Share);
+        await _outstanding.WaitAsync(_aborted.Token);
+        RequestMemoryLease? lease = resources.RequestLeaseFor(_client?.Share ?? exchange.Share);
         try
         {
             var body = new ArrayBufferWriter<byte>(ChunkBytes);
             while (!piece.EndOfMessage)
             {
-                late.CancelAfter(PauseMax);
-                piece = await socket.ReceiveAsync(body.GetMemory(ChunkBytes), late.Token);
+                timeout.CancelAfter(PauseMax);
+                piece = await socket.ReceiveAsync(body.GetMemory(ChunkBytes), timeout.Token);
                 body.Advance(piece.Count);
-                room.Take(isStranger ? 0 : piece.Count);
-                long most = isStranger ? UnauthenticatedLimits.BytesMax : desk.RequestBytesMax;
-                if (body.WrittenCount > most)
+                lease.Take(isUnauthenticated ? 0 : piece.Count);
+                long maxBytes = isUnauthenticated ? UnauthenticatedLimits.BytesMax : resources.RequestBytesMax;
+                if (body.WrittenCount > maxBytes)
                 {
-                    string whose = isStranger ? ", and it isn't known yet whose" : "";
-                    throw new RequestRefusedException(413, $"a message is longer than {most} bytes{whose}");
+                    string suffix = isUnauthenticated ? " for unauthenticated clients" : "";
+                    throw new RequestRefusedException(
+                        413,
+                        $"the message exceeds the limit of {maxBytes} bytes{suffix}"
+                    );
                 }
             }
 
             if (piece.MessageType != MessageType)
             {
-                throw new HranaException(HranaException.Malformed, $"messages of this version are {MessageType}");
+                throw new HranaException(
+                    HranaException.Malformed,
+                    $"this protocol version requires WebSocket messages of type {MessageType}"
+                );
             }
 
-            if (await DispatchAsync(_reader.ReadMessage(body.WrittenMemory, room), room))
+            if (await DispatchAsync(_reader.ReadMessage(body.WrittenMemory, lease), lease))
             {
-                room = null;
+                lease = null;
             }
 
             return true;
         }
         finally
         {
-            if (room is not null)
+            if (lease is not null)
             {
-                room.Dispose();
+                lease.Dispose();
                 _outstanding.Release();
             }
         }
     }
 
-    // Returns true if a request was started, which then owns the memory lease and the permit.
-    private async ValueTask<bool> DispatchAsync(HranaMessage message, RequestMemoryLease room)
+    // Returns true if a request was started. That request then owns the memory lease and the permit.
+    private async ValueTask<bool> DispatchAsync(HranaMessage message, RequestMemoryLease lease)
     {
         if (message.Request is not { } request)
         {
@@ -185,28 +194,28 @@ internal sealed class HranaSocket(
 
         if (_client is not { } client || _streams is not { } streams)
         {
-            throw new HranaException(HranaException.Malformed, "the first message has to be hello");
+            throw new HranaException(HranaException.Malformed, "the first message must be hello");
         }
 
-        await logins.ExpectAccountsAsync(_gone.Token);
+        await logins.ExpectAccountsAsync(_aborted.Token);
         if (!client.Caller.IsSameAs(logins.Renew(client.Caller)))
         {
             throw new HranaException(
                 "AUTH_FAILED",
-                "the login isn't valid any more, or has other rights; connect again"
+                "the credentials are no longer valid, or their permissions have changed; reconnect"
             );
         }
 
         try
         {
-            (SocketStream? stream, Func<HranaWriter, ValueTask> answer) = streams.Take(request, message.Id, client);
-            Task running = RespondAsync(stream?.Last ?? Task.CompletedTask, answer, room);
+            (SocketStream? stream, Func<HranaWriter, ValueTask> respond) = streams.Take(request, message.Id, client);
+            Task running = RespondAsync(stream?.Last ?? Task.CompletedTask, respond, lease);
             stream?.Last = running;
             return true;
         }
-        catch (HranaException refused)
+        catch (HranaException exception)
         {
-            await SendAsync(writer => writer.WriteError(HranaError.Of(refused), message.Id));
+            await SendAsync(writer => writer.WriteError(HranaError.Of(exception), message.Id));
             return false;
         }
     }
@@ -217,63 +226,69 @@ internal sealed class HranaSocket(
             ? await logins.IdentifyAsync(exchange.Http)
             : await logins.IdentifyAsync(exchange.Http, token);
 
-        // Open streams keep the permissions they were opened with, so a later hello must have the same ones.
-        string? why =
-            caller is null ? "this takes a login: a token as authToken"
+        // Open streams keep the permissions they were opened with, so a later hello must have the same user and
+        // permissions.
+        string? reason =
+            caller is null ? "authentication required: pass a valid token as authToken"
             : !TryAcquireSlot(caller) ? HranaResources.TooManySockets
-            : _client?.Caller.IsUserOf(caller) == false ? "the login before had other rights; connect again"
+            : _client?.Caller.IsUserOf(caller) == false
+                ? "the new credentials have a different user or different permissions; reconnect"
             : null;
-        if (why is not null)
+        if (reason is not null)
         {
-            var error = new HranaError(why, why == HranaResources.TooManySockets ? "SOCKET_TOO_MANY" : "AUTH_FAILED");
+            var error = new HranaError(
+                reason,
+                reason == HranaResources.TooManySockets ? "SOCKET_TOO_MANY" : "AUTH_FAILED"
+            );
             await SendAsync(writer => writer.WriteHello(error));
             throw new HranaException(error.Code, error.Message);
         }
 
-        // A client can replace its token with another hello. Streams that are open then write with the new token.
+        // A client can switch tokens by sending another hello. Open streams then write with the new token.
         _sender = caller!.Sender;
         exchange.Admit(caller with { GetSender = () => _sender });
         _client = HranaClient.Of(exchange);
-        _streams ??= new SocketStreams(desk, desk.TextsFor(_client), _gone.Token);
+        _streams ??= new SocketStreams(resources, resources.TextsFor(_client), _aborted.Token);
         await SendAsync(static writer => writer.WriteHello(null));
     }
 
-    // After this, the connection is no longer evicted in favor of a new one.
+    // Admits the caller and reserves a WebSocket slot. After admission, the connection can't be evicted in favor of a
+    // new one.
     private bool TryAcquireSlot(Caller caller)
     {
         if (_slotOwner is null)
         {
             exchange.Admit(caller);
-            _slotOwner = desk.Sockets.TryReserve(exchange.Share, 1) ? exchange.Share : null;
+            _slotOwner = resources.Sockets.TryReserve(exchange.Share, 1) ? exchange.Share : null;
         }
 
         return _slotOwner is not null;
     }
 
-    private async Task RespondAsync(Task before, Func<HranaWriter, ValueTask> answer, RequestMemoryLease room)
+    private async Task RespondAsync(Task before, Func<HranaWriter, ValueTask> respond, RequestMemoryLease lease)
     {
         try
         {
             await before;
             using var output = new PooledBufferWriter();
             using HranaWriter writer = WriterTo(output);
-            await answer(writer);
+            await respond(writer);
             await SendAsync(output);
         }
-        catch (Exception over) when (over is OperationCanceledException or WebSocketException)
+        catch (Exception exception) when (exception is OperationCanceledException or WebSocketException)
         {
-            await _gone.CancelAsync();
+            await _aborted.CancelAsync();
         }
 #pragma warning disable CA1031 // Rethrown by RunAsync. Otherwise the client would wait forever for a response.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
             _failure ??= failure;
-            await _gone.CancelAsync();
+            await _aborted.CancelAsync();
         }
         finally
         {
-            room.Dispose();
+            lease.Dispose();
             _outstanding.Release();
         }
     }
@@ -290,29 +305,29 @@ internal sealed class HranaSocket(
     }
 
     private ValueTask SendAsync(PooledBufferWriter output) =>
-        desk.SendAsync(
+        resources.SendAsync(
             output.WrittenCount,
             _client?.Share ?? exchange.Share,
             () => SendWholeAsync(output),
-            _gone.Token
+            _aborted.Token
         );
 
     private async ValueTask SendWholeAsync(PooledBufferWriter output)
     {
-        await _sending.WaitAsync(_gone.Token);
+        await _sending.WaitAsync(_aborted.Token);
         try
         {
             bool isEnded = false;
             await output.SendAsync(
                 async (piece, isLast) =>
                 {
-                    await socket.SendAsync(piece, MessageType, isLast, _gone.Token);
+                    await socket.SendAsync(piece, MessageType, isLast, _aborted.Token);
                     isEnded = isLast;
                 }
             );
             if (!isEnded)
             {
-                await socket.SendAsync(ReadOnlyMemory<byte>.Empty, MessageType, endOfMessage: true, _gone.Token);
+                await socket.SendAsync(ReadOnlyMemory<byte>.Empty, MessageType, endOfMessage: true, _aborted.Token);
             }
         }
         finally
@@ -321,32 +336,32 @@ internal sealed class HranaSocket(
         }
     }
 
-    private async Task CloseAsync(WebSocketCloseStatus status, string why)
+    private async Task CloseAsync(WebSocketCloseStatus status, string message)
     {
-        string reason = why;
+        string reason = message;
         while (Encoding.UTF8.GetByteCount(reason) > ReasonBytesMax)
         {
             reason = reason[..^1];
         }
 
-        using var late = new CancellationTokenSource(PauseMax);
-        bool isOurs = false;
+        using var timeout = new CancellationTokenSource(PauseMax);
+        bool holdsLock = false;
         try
         {
-            await _sending.WaitAsync(late.Token);
-            isOurs = true;
+            await _sending.WaitAsync(timeout.Token);
+            holdsLock = true;
             if (socket.State is WebSocketState.Open or WebSocketState.CloseReceived)
             {
-                await socket.CloseOutputAsync(status, reason, late.Token);
+                await socket.CloseOutputAsync(status, reason, timeout.Token);
             }
         }
-        catch (Exception gone) when (gone is WebSocketException or OperationCanceledException)
+        catch (Exception disconnected) when (disconnected is WebSocketException or OperationCanceledException)
         {
             // The client has disconnected.
         }
         finally
         {
-            if (isOurs)
+            if (holdsLock)
             {
                 _sending.Release();
             }

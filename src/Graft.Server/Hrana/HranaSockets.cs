@@ -4,53 +4,59 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>Accepts Hrana WebSockets.</summary>
-/// <param name="desk">The resources shared by all streams.</param>
+/// <param name="resources">The resources shared by all streams.</param>
 /// <param name="logins">Authenticates clients.</param>
 /// <param name="stopping">Canceled when the server stops.</param>
-internal sealed class HranaSockets(HranaResources desk, HttpLogins logins, CancellationToken stopping)
+internal sealed class HranaSockets(HranaResources resources, HttpLogins logins, CancellationToken stopping)
 {
     // Newest first. A client that requests no subprotocol uses version 1.
     private static readonly string[] Versions = ["hrana3-protobuf", "hrana3", "hrana2", "hrana1"];
 
     // Keep-alive frames to a dead machine go unacknowledged, which makes the OS close the connection. We don't wait for
     // a pong, because the Go client reads nothing while idle and never sends one.
-    private static readonly TimeSpan Beat = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan KeepAlivePeriod = TimeSpan.FromSeconds(15);
 
     /// <summary>Returns the options for accepting a socket.</summary>
     internal static WebSocketAcceptContext AcceptContextFor(string? version) =>
         new()
         {
             SubProtocol = version,
-            KeepAliveInterval = Beat,
+            KeepAliveInterval = KeepAlivePeriod,
             KeepAliveTimeout = Timeout.InfiniteTimeSpan,
         };
 
-    /// <summary>Serves a socket until it closes.</summary>
+    /// <summary>Accepts and serves a WebSocket. Completes when the socket closes.</summary>
     internal async Task ServeAsync(RequestContext exchange)
     {
-        IList<string> asked = exchange.Http.WebSockets.WebSocketRequestedProtocols;
-        string? version = Array.Find(Versions, asked.Contains);
-        if (version is null && asked.Count > 0)
+        IList<string> requested = exchange.Http.WebSockets.WebSocketRequestedProtocols;
+        string? version = Array.Find(Versions, requested.Contains);
+        if (version is null && requested.Count > 0)
         {
             string known = string.Join(", ", Versions);
             await exchange.RespondAsync(
                 StatusCodes.Status400BadRequest,
-                $"a WebSocket speaks one of these here: {known}"
+                $"unsupported WebSocket subprotocol; supported subprotocols are {known}"
             );
             return;
         }
 
-        // The socket takes its slot only after authentication. Check availability now, because an HTTP status is a
+        // The socket reserves a slot only after authentication. Check availability now, because an HTTP status is a
         // clearer error.
         string share = exchange.Share;
-        if (!desk.Sockets.TryReserve(share, 1))
+        if (!resources.Sockets.TryReserve(share, 1))
         {
             throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, HranaResources.TooManySockets);
         }
 
-        desk.Sockets.Release(share, 1);
+        resources.Sockets.Release(share, 1);
         using WebSocket socket = await exchange.Http.WebSockets.AcceptWebSocketAsync(AcceptContextFor(version));
-        await using var served = new HranaSocket(socket, exchange, desk, logins, isProtobuf: version == Versions[0]);
+        await using var served = new HranaSocket(
+            socket,
+            exchange,
+            resources,
+            logins,
+            isProtobuf: version == Versions[0]
+        );
         await served.RunAsync(stopping);
     }
 }

@@ -4,11 +4,11 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>A Hrana stream: one database connection that runs requests sequentially.</summary>
-/// <param name="desk">Opens the connection when a request first needs it.</param>
+/// <param name="resources">Opens the connection on first use.</param>
 /// <param name="client">The stream's owner.</param>
-internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAsyncDisposable
+internal sealed class HranaStream(HranaResources resources, HranaClient client) : IAsyncDisposable
 {
-    private readonly ResponseMemoryLease _room = desk.ResponseLeaseFor(client);
+    private readonly ResponseMemoryLease _lease = resources.ResponseLeaseFor(client);
     private ISqlConnection? _connection;
 
     /// <summary>Whether no transaction is open.</summary>
@@ -17,7 +17,9 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     /// <summary>The stream's state from earlier requests, which ran on another connection.</summary>
     internal ConnectionNumbers Before { private get; init; }
 
-    /// <summary>The state with which another stream can replace this one, or null if it can't be replaced.</summary>
+    /// <summary>
+    /// The state with which another stream can replace this one, or null if this stream isn't replaceable.
+    /// </summary>
     internal ConnectionNumbers? Portable => _connection is { } connection ? connection.Portable : Before;
 
     private ISqlConnection Connection => _connection ??= OpenConnection();
@@ -25,16 +27,16 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
     /// <summary>Closes the connection, rolling back any open transaction.</summary>
     public async ValueTask DisposeAsync()
     {
-        _room.Release();
+        _lease.Release();
         if (_connection is { } connection)
         {
             _connection = null;
-            await desk.CloseAsync(connection, client);
+            await resources.CloseAsync(connection, client);
         }
     }
 
-    /// <summary>Opens the connection if it isn't open yet.</summary>
-    /// <returns>The error if it can't be opened, otherwise null.</returns>
+    /// <summary>Opens the connection unless already open.</summary>
+    /// <returns>The error if the connection can't be opened, otherwise null.</returns>
     internal HranaError? Open()
     {
         try
@@ -42,20 +44,20 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
             _ = Connection;
             return null;
         }
-        catch (HranaException refused)
+        catch (HranaException exception)
         {
-            return HranaError.Of(refused);
+            return HranaError.Of(exception);
         }
     }
 
     private ISqlConnection OpenConnection()
     {
-        ISqlConnection connection = desk.Open(client, _room);
+        ISqlConnection connection = resources.Open(client, _lease);
         connection.ResumeFrom(Before);
         return connection;
     }
 
-    /// <summary>Runs a request and writes its response or error.</summary>
+    /// <summary>Runs a request and writes the response or error.</summary>
     /// <param name="request">The request, with stored SQL texts already resolved.</param>
     /// <param name="writer">Receives the response.</param>
     /// <param name="id">The request id.</param>
@@ -103,7 +105,7 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
                 default:
                     throw new HranaException(
                         HranaException.Malformed,
-                        $"a stream takes no request of the kind {request.Kind}"
+                        $"a request of type {request.Kind} is not supported on a stream"
                     );
             }
         }
@@ -113,18 +115,18 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
         }
         finally
         {
-            _room.Release();
+            _lease.Release();
         }
     }
 
-    /// <summary>Writes a response that has no fields except its type.</summary>
+    /// <summary>Writes a response that has no fields except the type.</summary>
     internal static void WriteEmpty(HranaKind kind, HranaWriter writer, int id)
     {
         writer.BeginResponse(kind, id);
         writer.EndResponse();
     }
 
-    /// <summary>Runs a batch lazily, as its entries are enumerated.</summary>
+    /// <summary>Runs a batch lazily, as the entries are enumerated.</summary>
     /// <param name="steps">The steps of the batch.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     internal async IAsyncEnumerable<HranaEntry> StreamAsync(
@@ -138,7 +140,7 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
             if (entry.IsLast)
             {
                 // The consumer has written the step's entries by now.
-                _room.Release();
+                _lease.Release();
             }
         }
     }
@@ -185,7 +187,7 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
         )
         {
             writer.WriteStep(step++, outcome);
-            _room.Release();
+            _lease.Release();
         }
 
         writer.EndSteps();
@@ -211,7 +213,7 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
         writer.EndResponse();
     }
 
-    // Clients describe every statement they prepare, and run it only if that succeeds.
+    // Clients describe every statement they prepare, and run the statement only if the describe request succeeds.
     private async ValueTask<SqlDescription> DescribeAsync(ReadOnlyMemory<byte> sql, CancellationToken cancellation)
     {
         var scan = StatementScan.Of(sql.Span);
@@ -222,7 +224,7 @@ internal sealed class HranaStream(HranaResources desk, HranaClient client) : IAs
             return new SqlDescription([], []) { IsReadOnly = true };
         }
 
-        SqlDescription description = await desk.DescribeAsync(statement, client, cancellation);
+        SqlDescription description = await resources.DescribeAsync(statement, client, cancellation);
         if (description.Failure is null || IsAutocommit)
         {
             return description;

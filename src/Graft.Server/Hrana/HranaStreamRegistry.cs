@@ -7,8 +7,8 @@ namespace Graft.Server;
 
 /// <summary>Holds HTTP streams between requests, keyed by baton.</summary>
 /// <remarks>
-/// A baton contains its node's id, so that other nodes can forward requests, and 24 random bytes. Each is used once.
-/// Streams without state aren't kept: see <see cref="ConnectionNumbers.ToBaton"/>.
+/// A baton contains 24 random bytes and the issuing node's ID, so that other nodes can forward requests. Each baton is
+/// used once. Streams without state aren't kept: see <see cref="ConnectionNumbers.ToBaton"/>.
 /// </remarks>
 /// <param name="node">This node.</param>
 /// <param name="time">The clock.</param>
@@ -28,7 +28,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (HttpStream Stream, ITimer Idle)> _kept = new(StringComparer.Ordinal);
 
-    // Cursor responses in progress. Clients receive a cursor's baton before the rest of its response.
+    // Cursor responses in progress. Clients receive a cursor's baton before the rest of the response.
     private readonly Dictionary<string, TaskCompletionSource> _cursors = new(StringComparer.Ordinal);
     private bool _isClosed;
 
@@ -46,7 +46,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
 
     /// <summary>Generates a baton.</summary>
     /// <param name="isReplaceable">
-    /// Whether a new stream can replace this one, losing only its change counts and last rowid.
+    /// Whether a new stream can replace this one, losing only the change counts and the last rowid.
     /// </param>
     internal string NewBaton(bool isReplaceable = false)
     {
@@ -60,7 +60,9 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     /// <summary>Whether a new stream can replace the one with this baton.</summary>
     internal static bool IsReplaceable(string baton) => baton.EndsWith(Replaceable, StringComparison.Ordinal);
 
-    /// <summary>Holds a stream until its next request, or closes it after the idle timeout.</summary>
+    /// <summary>
+    /// Holds a stream until the next request. The stream is closed if the idle timeout elapses first.
+    /// </summary>
     internal async ValueTask KeepAsync(string baton, HttpStream stream)
     {
         lock (_gate)
@@ -87,7 +89,8 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     }
 
     /// <summary>
-    /// Records that a cursor response has ended. If its stream stays open, it must have been stored already.
+    /// Records that a cursor response has ended. A stream that stays open must already have been passed to
+    /// <see cref="KeepAsync"/>.
     /// </summary>
     internal void EndCursor(string baton)
     {
@@ -100,7 +103,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
         }
     }
 
-    /// <summary>Checks out a stream for a request, after any cursor response on it has finished.</summary>
+    /// <summary>Checks out a stream for a request, after any cursor response on that stream has finished.</summary>
     /// <param name="baton">The stream's baton.</param>
     /// <param name="caller">The requesting user.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
@@ -123,7 +126,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
         {
             throw new HranaException(
                 "STREAM_BUSY",
-                "the answer of the cursor on this stream hasn't been read to its end; read it, and send this again"
+                "the cursor response on this stream hasn't been fully read; read the rest of the response, then retry"
             )
             {
                 Status = 409,
@@ -154,10 +157,11 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
 
         throw Gone(
             OwnerOf(baton) is { } owner && owner != node
-                ? $"the stream is on node {owner}, which can't be reached from node {node}; its transaction is rolled back"
-                : "the stream is gone: it has waited for too long, its baton was used before, or the node has restarted. "
-                    + "A transaction that was open is rolled back. If you have sent COMMIT, look whether that has taken "
-                    + "effect"
+                ? $"the stream is on node {owner}, which is unreachable from node {node}; "
+                    + "any open transaction is rolled back"
+                : "the stream has expired: it was idle for too long, its baton was already used, or the node "
+                    + "restarted. Any open transaction was rolled back. "
+                    + "If you sent COMMIT, check whether it was applied"
         );
     }
 
@@ -186,7 +190,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
             : null;
 
     // libSQL's server uses the same code, and some clients respond by opening a new stream.
-    private static HranaException Gone(string why) => new("STREAM_EXPIRED", why) { Status = 410 };
+    private static HranaException Gone(string message) => new("STREAM_EXPIRED", message) { Status = 410 };
 
     private void Expire(string baton)
     {
@@ -207,25 +211,28 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     }
 }
 
-/// <summary>A stream over HTTP, with its stored SQL texts.</summary>
-/// <param name="desk">The resources shared by all streams.</param>
+/// <summary>A stream over HTTP, together with the SQL texts stored on that stream.</summary>
+/// <param name="resources">The resources shared by all streams.</param>
 /// <param name="client">The stream's owner.</param>
 /// <param name="before">The state carried over from the stream that this one replaces, if any.</param>
-internal sealed class HttpStream(HranaResources desk, HranaClient client, ConnectionNumbers before = default)
+internal sealed class HttpStream(HranaResources resources, HranaClient client, ConnectionNumbers before = default)
     : IAsyncDisposable
 {
     private static readonly HranaError Closed = new(
-        "this wasn't run: a request before it has closed the stream; send it without a baton, on a new stream",
+        "the request was not executed because an earlier request closed the stream; "
+            + "resend it without a baton to open a new stream",
         "STREAM_CLOSED"
     );
 
-    private readonly HranaTexts _texts = desk.TextsFor(client);
+    private readonly HranaTexts _texts = resources.TextsFor(client);
 
     internal HranaClient Client => client;
 
-    internal HranaStream Stream { get; } = new(desk, client) { Before = before };
+    internal HranaStream Stream { get; } = new(resources, client) { Before = before };
 
-    /// <summary>The state with which another stream can replace this one, or null if it can't be replaced.</summary>
+    /// <summary>
+    /// The state with which another stream can replace this one, or null if this stream isn't replaceable.
+    /// </summary>
     internal ConnectionNumbers? Portable => _texts.IsEmpty ? Stream.Portable : null;
 
     /// <summary>Whether a request has closed the stream. Later requests fail.</summary>
@@ -235,7 +242,7 @@ internal sealed class HttpStream(HranaResources desk, HranaClient client, Connec
     /// <exception cref="HranaException">An id is unknown.</exception>
     internal HranaRequest Resolve(HranaRequest request) => _texts.Resolve(request);
 
-    /// <summary>Runs a request and writes its response or error.</summary>
+    /// <summary>Runs a request and writes the response or error.</summary>
     internal async ValueTask RespondAsync(HranaRequest request, HranaWriter writer, CancellationToken cancellation)
     {
         if (IsClosed)
@@ -262,9 +269,9 @@ internal sealed class HttpStream(HranaResources desk, HranaClient client, Connec
                 await Stream.RespondAsync(Resolve(request), writer, 0, cancellation);
             }
         }
-        catch (HranaException refused)
+        catch (HranaException exception)
         {
-            writer.WriteError(HranaError.Of(refused), 0);
+            writer.WriteError(HranaError.Of(exception), 0);
         }
     }
 

@@ -1,13 +1,13 @@
 namespace Graft.Server;
 
 /// <summary>The SQL texts that a client has stored so that it can refer to them by id.</summary>
-/// <param name="room">The memory budget for stored texts, shared by all clients.</param>
+/// <param name="budget">The memory budget for stored texts, shared by all clients.</param>
 /// <param name="owner">The client whose share is charged.</param>
 /// <param name="requestBytesMax">The limit on the total size of the stored texts in one request.</param>
-internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBytesMax) : IDisposable
+internal sealed class HranaTexts(MemoryBudget budget, string owner, long requestBytesMax) : IDisposable
 {
     private readonly Dictionary<int, byte[]> _texts = [];
-    private bool _isOver;
+    private bool _isDisposed;
 
     /// <summary>Whether no text is stored.</summary>
     internal bool IsEmpty => _texts.Count == 0;
@@ -21,15 +21,15 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
         {
             throw new HranaException(
                 "SQL_STORE_ERROR",
-                $"the text lacks its number or its SQL, or number {id} is in use"
+                $"store_sql must contain sql and a sql_id that is not already in use (sql_id: {id})"
             );
         }
 
-        if (_isOver || !room.TryReserve(owner, bytes.Length))
+        if (_isDisposed || !budget.TryReserve(owner, bytes.Length))
         {
             throw new HranaException(
                 "SQL_STORE_TOO_MANY",
-                "too many texts are stored; close some, or send the SQL itself"
+                "too many stored SQL texts; release some with close_sql, or send sql instead of sql_id"
             );
         }
 
@@ -42,7 +42,7 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
     {
         if (_texts.Remove(text.Id.GetValueOrDefault(), out byte[]? bytes))
         {
-            room.Release(owner, bytes.Length);
+            budget.Release(owner, bytes.Length);
         }
     }
 
@@ -63,8 +63,8 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
     /// <summary>Removes all stored texts.</summary>
     public void Dispose()
     {
-        _isOver = true;
-        room.Release(owner, _texts.Values.Sum(static text => (long)text.Length));
+        _isDisposed = true;
+        budget.Release(owner, _texts.Values.Sum(static text => (long)text.Length));
         _texts.Clear();
     }
 
@@ -100,12 +100,15 @@ internal sealed class HranaTexts(MemoryBudget room, string owner, long requestBy
                     ? new HranaText(stored, null)
                     : throw new HranaException(
                         "SQLITE_TOOBIG",
-                        "the stored texts of the request are too long together"
+                        "the stored SQL texts that this request refers to exceed the request size limit"
                     );
             case { Sql: null, Id: not null }:
-                throw new HranaException("SQL_NOT_FOUND", $"no text is stored as number {text.Id}");
+                throw new HranaException("SQL_NOT_FOUND", $"no stored SQL text has sql_id {text.Id}");
             default:
-                throw new HranaException(HranaException.Malformed, "a statement has either sql or sql_id");
+                throw new HranaException(
+                    HranaException.Malformed,
+                    "a statement must contain either sql or sql_id, but not both"
+                );
         }
     }
 }

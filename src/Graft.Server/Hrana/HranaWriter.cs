@@ -10,7 +10,8 @@ namespace Graft.Server;
 internal abstract class HranaWriter(PooledBufferWriter output, bool isSocket) : IDisposable
 {
     /// <summary>The error for a statement that isn't run because the response can't hold more rows.</summary>
-    internal const string Full = "the answer is too long already; ask for less at once, or use a cursor";
+    internal const string Full =
+        "the response has reached its size limit; request fewer rows at a time, or use a cursor";
 
     private const int BytesMax = SqlQuery.AnswerBytesCeiling;
 
@@ -45,11 +46,11 @@ internal abstract class HranaWriter(PooledBufferWriter output, bool isSocket) : 
 
     /// <summary>Ends the body of a pipeline response.</summary>
     /// <remarks>
-    /// Never sends a <c>base_url</c>, because the Go and Rust clients keep using it long after its node is gone.
+    /// Never sends a <c>base_url</c>, because the Go and Rust clients keep using that URL long after the node is gone.
     /// </remarks>
     internal abstract void EndPipeline(string? baton);
 
-    /// <summary>Begins a response. The fields specific to its kind follow.</summary>
+    /// <summary>Begins a response. The caller then writes the fields that are specific to the request kind.</summary>
     internal abstract void BeginResponse(HranaKind kind, int id);
 
     internal abstract void EndResponse();
@@ -63,7 +64,7 @@ internal abstract class HranaWriter(PooledBufferWriter output, bool isSocket) : 
     /// <summary>Writes the response to <c>hello</c>.</summary>
     internal abstract void WriteHello(HranaError? error);
 
-    /// <summary>Begins the result of a batch. Its steps follow.</summary>
+    /// <summary>Begins the result of a batch. The caller then writes the steps.</summary>
     internal abstract void BeginSteps();
 
     internal abstract void WriteStep(int step, StepOutcome outcome);

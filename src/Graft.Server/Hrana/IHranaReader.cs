@@ -5,7 +5,7 @@ internal interface IHranaReader
 {
     /// <summary>Parses the body of a pipeline request.</summary>
     /// <param name="body">The body. Must not be modified afterwards, because texts and values are slices of it.</param>
-    /// <param name="room">Charged for parsed values, which use more memory than their encoded form.</param>
+    /// <param name="room">The lease to charge for parsed values, which use more memory than their encoded form.</param>
     /// <exception cref="HranaException">The body is malformed.</exception>
     HranaPipeline ReadPipeline(ReadOnlyMemory<byte> body, RequestMemoryLease room);
 

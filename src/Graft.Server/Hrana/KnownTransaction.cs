@@ -4,8 +4,8 @@ namespace Graft.Server;
 
 /// <summary>
 /// A batch that forms a complete transaction: <c>BEGIN</c>, statements that each depend on the previous one succeeding,
-/// <c>COMMIT</c>, and <c>ROLLBACK</c> if the commit didn't succeed. It runs as one request, so it never conflicts with
-/// other transactions.
+/// <c>COMMIT</c>, and <c>ROLLBACK</c> if the commit didn't succeed. Such a batch runs as one request, and therefore
+/// never conflicts with other transactions.
 /// </summary>
 /// <remarks>libSQL clients send this pattern for <c>batch()</c> and <c>migrate()</c>.</remarks>
 internal sealed class KnownTransaction
@@ -16,7 +16,8 @@ internal sealed class KnownTransaction
     private readonly IReadOnlyList<HranaStep> _steps;
     private readonly List<SqlStatement> _statements = [];
 
-    // Also the number of statements before BEGIN: one if foreign keys are switched off first, otherwise zero.
+    // The index of the BEGIN step, and so the number of statements before BEGIN: one if foreign keys are switched off
+    // first, otherwise zero.
     private int _begin;
     private int _commit;
 
@@ -168,9 +169,9 @@ internal sealed class KnownTransaction
         {
             HranaCondition.Ok(var needed) => needed == step,
             HranaCondition.And(var all) => all.Contains(new HranaCondition.Ok(step))
-                && all.All(one =>
-                    one is HranaCondition.Not(HranaCondition.IsAutocommit)
-                    || (one is HranaCondition.Ok(var other) && other < step + 1)
+                && all.All(operand =>
+                    operand is HranaCondition.Not(HranaCondition.IsAutocommit)
+                    || (operand is HranaCondition.Ok(var other) && other < step + 1)
                 ),
             _ => false,
         };

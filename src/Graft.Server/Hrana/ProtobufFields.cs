@@ -48,13 +48,13 @@ internal struct ProtobufFields(ReadOnlyMemory<byte> message)
                 Take(sizeof(uint));
                 break;
             default:
-                throw Malformed($"there is no type {_type} of fields");
+                throw Malformed($"unsupported wire type {_type}");
         }
 
         return true;
     }
 
-    internal readonly ulong UInt64() => _type == Varint ? _number : throw Malformed("a number was expected");
+    internal readonly ulong UInt64() => _type == Varint ? _number : throw Malformed("expected a varint field");
 
     // A negative int32 is sign-extended to 64 bits on the wire.
     internal readonly int Int32() => unchecked((int)UInt64());
@@ -64,20 +64,20 @@ internal struct ProtobufFields(ReadOnlyMemory<byte> message)
     internal readonly bool Bool() => UInt64() != 0;
 
     internal readonly double Double() =>
-        _type == Fixed64 ? BitConverter.UInt64BitsToDouble(_number) : throw Malformed("a double was expected");
+        _type == Fixed64 ? BitConverter.UInt64BitsToDouble(_number) : throw Malformed("expected a double field");
 
     internal readonly ReadOnlyMemory<byte> Bytes() =>
-        _type == Delimited ? _bytes : throw Malformed("bytes were expected");
+        _type == Delimited ? _bytes : throw Malformed("expected a length-delimited field");
 
     internal readonly ReadOnlyMemory<byte> Text() =>
-        Utf8.IsValid(Bytes().Span) ? _bytes : throw Malformed("a text isn't UTF-8");
+        Utf8.IsValid(Bytes().Span) ? _bytes : throw Malformed("a string field is not valid UTF-8");
 
     internal readonly string String() => Encoding.UTF8.GetString(Text().Span);
 
     internal readonly ProtobufFields Message() => new(Bytes());
 
-    internal static HranaException Malformed(string why) =>
-        new(HranaException.Malformed, $"this isn't Hrana's protobuf: {why}");
+    internal static HranaException Malformed(string reason) =>
+        new(HranaException.Malformed, $"invalid protobuf: {reason}");
 
     private ulong ReadVarint()
     {
@@ -98,14 +98,14 @@ internal struct ProtobufFields(ReadOnlyMemory<byte> message)
             }
         }
 
-        throw Malformed("a number has no end");
+        throw Malformed("a varint is truncated or too long");
     }
 
     private ReadOnlyMemory<byte> Take(ulong count)
     {
         if (count > (ulong)(message.Length - _at))
         {
-            throw Malformed("it ends within a field");
+            throw Malformed("the message ends in the middle of a field");
         }
 
         ReadOnlyMemory<byte> bytes = message.Slice(_at, (int)count);

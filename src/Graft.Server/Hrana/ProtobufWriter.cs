@@ -6,8 +6,8 @@ namespace Graft.Server;
 
 /// <summary>Writes protobuf fields (https://protobuf.dev/programming-guides/encoding/).</summary>
 /// <remarks>
-/// A message's length precedes it but is only known afterwards, so five bytes are reserved for it. Parsers accept
-/// varints that are longer than necessary.
+/// A message's length prefix is only known after the message has been written, so five bytes are reserved for the
+/// prefix. Parsers accept varints that are longer than necessary.
 /// </remarks>
 /// <param name="output">The destination. Written bytes must not move until they are sent.</param>
 internal sealed class ProtobufWriter(PooledBufferWriter output)
@@ -43,7 +43,8 @@ internal sealed class ProtobufWriter(PooledBufferWriter output)
     }
 
     /// <summary>
-    /// Begins a message of known length. Its prefix is as short as possible, and it needs no matching end call.
+    /// Begins a message of known length, with the shortest possible length prefix. Don't call <see cref="End"/>
+    /// afterward.
     /// </summary>
     internal void Begin(int field, long bytes)
     {

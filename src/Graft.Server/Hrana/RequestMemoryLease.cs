@@ -17,7 +17,7 @@ internal sealed class RequestMemoryLease(MemoryBudget bodies, string owner) : ID
     {
         if (!bodies.TryReserve(owner, bytes))
         {
-            throw new RequestRefusedException(503, "too many bytes of requests are under way; try again");
+            throw new RequestRefusedException(503, "requests in progress are using too much memory; retry later");
         }
 
         _held += bytes;

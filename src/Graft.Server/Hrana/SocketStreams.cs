@@ -2,10 +2,11 @@ namespace Graft.Server;
 
 /// <summary>The streams, cursors and stored SQL texts of one WebSocket.</summary>
 /// <remarks>Requests are accepted in order, and those on different streams run concurrently.</remarks>
-/// <param name="desk">The resources shared by all streams.</param>
+/// <param name="resources">The resources shared by all streams.</param>
 /// <param name="texts">The stored SQL texts.</param>
-/// <param name="gone">Canceled when the client disconnects.</param>
-internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, CancellationToken gone) : IAsyncDisposable
+/// <param name="aborted">Canceled when the client disconnects.</param>
+internal sealed class SocketStreams(HranaResources resources, HranaTexts texts, CancellationToken aborted)
+    : IAsyncDisposable
 {
     private const int StreamsMax = 1000;
 
@@ -17,10 +18,11 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
     /// <param name="id">The request id.</param>
     /// <param name="client">The sender.</param>
     /// <returns>
-    /// The stream on which the request must queue, if any, and a delegate that runs it and writes the response.
+    /// The stream on which the request must queue, if any, and a delegate that runs the request and writes the
+    /// response.
     /// </returns>
     /// <exception cref="HranaException">
-    /// The request refers to something that doesn't exist, or creates something that does.
+    /// The request refers to a stream, cursor or stored text that doesn't exist, or creates one whose id is in use.
     /// </exception>
     internal (SocketStream? Stream, Func<HranaWriter, ValueTask> Answer) Take(
         HranaRequest request,
@@ -34,29 +36,30 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
         {
             case HranaKind.StoreSql:
                 texts.Store(request.Text);
-                return (null, AnswerEmptyAsync);
+                return (null, RespondEmptyAsync);
             case HranaKind.CloseSql:
                 texts.Close(request.Text);
-                return (null, AnswerEmptyAsync);
+                return (null, RespondEmptyAsync);
             case HranaKind.OpenStream:
                 Open(request.StreamId, client);
-                return (null, AnswerEmptyAsync);
+                return (null, RespondEmptyAsync);
             case HranaKind.CloseStream:
                 // The stream may not exist: clients also close streams that failed to open.
                 return _streams.Remove(request.StreamId, out SocketStream? closed)
                     ? (closed, writer => CloseAsync(closed, writer))
-                    : (null, AnswerEmptyAsync);
+                    : (null, RespondEmptyAsync);
             case HranaKind.OpenCursor:
                 SocketStream owner = Find(request.StreamId);
                 if (owner.Cursor is not null || !_cursors.TryAdd(request.CursorId, owner))
                 {
                     throw StreamError(
-                        $"cursor {request.CursorId} is open already, or stream {request.StreamId} has another one"
+                        $"cursor {request.CursorId} is already open, or stream {request.StreamId} already has "
+                            + "an open cursor"
                     );
                 }
 
-                owner.Cursor = new HranaCursor(owner.Stream, resolved.Steps, gone);
-                return (owner, AnswerEmptyAsync);
+                owner.Cursor = new HranaCursor(owner.Stream, resolved.Steps, aborted);
+                return (owner, RespondEmptyAsync);
             case HranaKind.FetchCursor:
                 SocketStream fetched = _cursors.GetValueOrDefault(request.CursorId)
                     ?? throw StreamError($"cursor {request.CursorId} isn't open");
@@ -65,13 +68,13 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
             case HranaKind.CloseCursor:
                 return _cursors.Remove(request.CursorId, out SocketStream? last)
                     ? (last, CloseCursor(last))
-                    : (null, AnswerEmptyAsync);
+                    : (null, RespondEmptyAsync);
             default:
                 SocketStream stream = Find(request.StreamId);
-                return (stream, writer => stream.Stream.RespondAsync(resolved, writer, id, gone));
+                return (stream, writer => stream.Stream.RespondAsync(resolved, writer, id, aborted));
         }
 
-        ValueTask AnswerEmptyAsync(HranaWriter writer)
+        ValueTask RespondEmptyAsync(HranaWriter writer)
         {
             HranaStream.WriteEmpty(request.Kind, writer, id);
             return ValueTask.CompletedTask;
@@ -85,14 +88,14 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
             {
                 await cursor.CompleteAsync();
                 await cursor.DisposeAsync();
-                await AnswerEmptyAsync(writer);
+                await RespondEmptyAsync(writer);
             };
         }
 
         async ValueTask CloseAsync(SocketStream stream, HranaWriter writer)
         {
             await stream.DisposeAsync();
-            await AnswerEmptyAsync(writer);
+            await RespondEmptyAsync(writer);
         }
     }
 
@@ -107,18 +110,21 @@ internal sealed class SocketStreams(HranaResources desk, HranaTexts texts, Cance
         texts.Dispose();
     }
 
-    private static HranaException StreamError(string why) => new("STREAM_ERROR", why);
+    private static HranaException StreamError(string message) => new("STREAM_ERROR", message);
 
     private void Open(int id, HranaClient client)
     {
         if (_streams.Count >= StreamsMax)
         {
-            throw new HranaException("STREAM_TOO_MANY", $"a WebSocket has {StreamsMax} streams at most");
+            throw new HranaException(
+                "STREAM_TOO_MANY",
+                $"too many open streams: the limit is {StreamsMax} per WebSocket"
+            );
         }
 
-        if (!_streams.TryAdd(id, new SocketStream(new HranaStream(desk, client))))
+        if (!_streams.TryAdd(id, new SocketStream(new HranaStream(resources, client))))
         {
-            throw StreamError($"stream {id} is open already");
+            throw StreamError($"stream {id} is already open");
         }
     }
 

@@ -20,10 +20,11 @@ internal static class StatementBinder
         if (scan.Count != 1)
         {
             throw scan.Count == 0
-                ? new HranaException("SQL_NO_STATEMENT", "the text has no statement")
+                ? new HranaException("SQL_NO_STATEMENT", "the SQL text contains no statement")
                 : new HranaException(
                     "SQL_MANY_STATEMENTS",
-                    "the text has several statements; send each by itself, or a sequence"
+                    "the SQL text contains more than one statement; send the statements separately, or use a "
+                        + "sequence request"
                 );
         }
 
@@ -40,8 +41,8 @@ internal static class StatementBinder
         {
             throw new HranaException(
                 Invalid,
-                $"there are {statement.Positional.Count} arguments, and the statement has {scan.ParameterCount} "
-                    + "parameters"
+                $"too many arguments: got {statement.Positional.Count}, but the statement has "
+                    + $"{scan.ParameterCount} parameters"
             );
         }
 
@@ -51,7 +52,8 @@ internal static class StatementBinder
             FindNamed(scan, name, value, named);
         }
 
-        // A short text can name parameter ?32766. With too few arguments, one of the first parameters is missing.
+        // Limit the allocation, because a short SQL text can refer to parameter ?32766. If there are too few arguments,
+        // one of the first (arguments + 1) parameters must be unbound, so checking those is enough.
         int count = Math.Min(scan.ParameterCount, statement.Positional.Count + named.Count + 1);
         string?[] names = new string?[count];
         foreach ((string name, int number) in scan.Names)
@@ -72,13 +74,17 @@ internal static class StatementBinder
                 value =
                     number <= statement.Positional.Count
                         ? statement.Positional[number - 1]
-                        : throw new HranaException(Invalid, $"parameter {name ?? $"{number}"} has no argument");
+                        : throw new HranaException(Invalid, $"missing argument for parameter {name ?? $"{number}"}");
             }
 
             // The database identifies parameters by name without the prefix character.
             if (name is not null && !seen.TryAdd(name[1..], value) && seen[name[1..]] != value)
             {
-                throw new HranaException(Invalid, $"two parameters are called {name[1..]}, and have different values");
+                throw new HranaException(
+                    Invalid,
+                    "parameters that differ only in their prefix (:, @ or $) must have the same value, but those "
+                        + $"named {name[1..]} don't"
+                );
             }
 
             bound[number - 1] = new SqlParameter(name?[1..], value);
@@ -108,7 +114,7 @@ internal static class StatementBinder
 
         if (!isFound)
         {
-            throw new HranaException(Invalid, $"the statement has no parameter called {name}");
+            throw new HranaException(Invalid, $"the statement has no parameter named {name}");
         }
     }
 }

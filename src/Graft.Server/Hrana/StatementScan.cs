@@ -5,7 +5,7 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// The facts that Hrana needs about a SQL text before running it: its first words, its parameters, and whether it is a
+/// The facts that Hrana needs before running a SQL text: the first words, the parameters, and whether the text is a
 /// single statement.
 /// </summary>
 /// <remarks>Tokenization and parameter numbering follow SQLite (https://sqlite.org/lang_expr.html#varparam).</remarks>
@@ -87,9 +87,9 @@ internal sealed class StatementScan
         {
             int number =
                 digits.IsEmpty ? ParameterCount + 1
-                : int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int said)
-                && said <= NumberMax
-                    ? said
+                : int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int explicitNumber)
+                && explicitNumber <= NumberMax
+                    ? explicitNumber
                 : 0;
             ParameterCount = Math.Max(ParameterCount, number);
         }

@@ -5,8 +5,8 @@ namespace Graft.Server;
 /// <summary>
 /// The outcome of a statement or batch step. If result and error are both null, the step was skipped.
 /// </summary>
-/// <param name="Result">Its rows or changes.</param>
-/// <param name="Error">The error, if it failed.</param>
+/// <param name="Result">The step's rows or changes.</param>
+/// <param name="Error">The error, if the step failed.</param>
 /// <param name="WantsRows">Whether the client wants the result rows.</param>
 internal readonly record struct StepOutcome(SqlResult? Result, HranaError? Error, bool WantsRows)
 {
@@ -57,7 +57,7 @@ internal readonly record struct HranaEntry(int Step, StepOutcome Outcome, int Ro
         }
     }
 
-    /// <summary>Returns the row entries for a step's result, or for one chunk of it.</summary>
+    /// <summary>Returns the row entries for a step's result, or for one chunk of a streamed result.</summary>
     internal static IEnumerable<HranaEntry> RowsOf(int step, StepOutcome outcome)
     {
         int rows = outcome is { Result: SqlRows found, WantsRows: true } ? found.Count : 0;

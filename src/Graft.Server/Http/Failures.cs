@@ -44,14 +44,14 @@ internal static class Failures
             or ReadFailedException { Reason: RejectReason.NoLeader or RejectReason.NoQuorum } =>
                 $"leader not found: {failure.Message}",
             BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout } =>
-                "the body has come too slowly, or has stopped coming",
+                "timed out reading the request body: the client sent data too slowly or stopped sending",
             _ => failure.Message,
         };
 
     /// <summary>Closes the connection after a rejected data request.</summary>
     /// <remarks>
-    /// pyrqlite doesn't read the body of an error response. On the same connection it would then consider the response
-    /// to its next write broken, and send that write again.
+    /// pyrqlite doesn't read the body of an error response. If the connection stayed open, pyrqlite would consider the
+    /// response to its next write broken, and send that write again.
     /// </remarks>
     internal static void EndConnection(HttpContext context)
     {
@@ -65,12 +65,12 @@ internal static class Failures
     /// <summary>
     /// Rejects a request that wasn't processed at all, so a write can safely be sent to another node.
     /// </summary>
-    internal static Task RejectAsync(HttpContext context, string why)
+    internal static Task RejectAsync(HttpContext context, string message)
     {
         EndConnection(context);
         context.Response.Headers[Outcome] = Rejected;
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
-        return HttpText.WriteAsync(context, why);
+        return HttpText.WriteAsync(context, message);
     }
 
     /// <summary>Marks the response of a timed-out write to show that the write may still take effect.</summary>

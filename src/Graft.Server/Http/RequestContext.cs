@@ -11,7 +11,7 @@ internal sealed class RequestContext(
     QueryParameters parameters,
     ServerOptions options,
     MemoryBudget bodies,
-    MemoryBudget answers,
+    MemoryBudget responses,
     GcTrigger? spent
 ) : IDisposable
 {
@@ -27,9 +27,9 @@ internal sealed class RequestContext(
     private long _bodyBytes;
     private long _responseBytes;
     private string? _share;
-    private ClientConnection? _guest;
-    private bool _isKnown;
-    private bool _isOver;
+    private ClientConnection? _connection;
+    private bool _isAdmitted;
+    private bool _isDisposed;
 
     internal HttpContext Http => context;
 
@@ -42,7 +42,7 @@ internal sealed class RequestContext(
     /// <summary>The authenticated user.</summary>
     internal Caller Caller { get; private set; } = Caller.Anybody;
 
-    /// <summary>The user and address, by which the node shares its read connections fairly.</summary>
+    /// <summary>The client's user name and address. The node shares its read connections fairly among these.</summary>
     internal (string User, string Address) Asker =>
         (Caller.Name, LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress));
 
@@ -88,12 +88,12 @@ internal sealed class RequestContext(
     /// <exception cref="OperationCanceledException">The connection was just closed.</exception>
     internal void Admit(Caller caller)
     {
-        if (!_isKnown && ClientConnection.Of(context) is { } guest)
+        if (!_isAdmitted && ClientConnection.Of(context) is { } connection)
         {
-            _guest = guest.TryAdmit() ? guest : throw new OperationCanceledException(Aborted);
+            _connection = connection.TryAdmit() ? connection : throw new OperationCanceledException(Aborted);
         }
 
-        (Caller, _share, _isKnown) = (caller, null, true);
+        (Caller, _share, _isAdmitted) = (caller, null, true);
     }
 
     /// <exception cref="RequestRefusedException">The caller lacks a permission, which the message names.</exception>
@@ -126,7 +126,8 @@ internal sealed class RequestContext(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status415UnsupportedMediaType,
-                $"the body is compressed ({encoding}), and isn't unpacked here; send it as it is, without Content-Encoding"
+                $"compressed request bodies ({encoding}) are not supported; "
+                    + "send the body uncompressed, without Content-Encoding"
             );
         }
     }
@@ -135,19 +136,20 @@ internal sealed class RequestContext(
     /// <exception cref="RequestRefusedException">
     /// The body is too large or too slow, or the memory budget is exhausted.
     /// </exception>
-    internal ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync() => _isKnown ? ReadKnownAsync() : ReadUnknownAsync();
+    internal ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync() =>
+        _isAdmitted ? ReadAuthenticatedBodyAsync() : ReadUnauthenticatedBodyAsync();
 
-    private async ValueTask<ReadOnlyMemory<byte>> ReadUnknownAsync()
+    private async ValueTask<ReadOnlyMemory<byte>> ReadUnauthenticatedBodyAsync()
     {
-        const int Most = UnauthenticatedLimits.BytesMax;
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(Aborted);
-        late.CancelAfter(UnauthenticatedLimits.TimeMax);
+        const int MaxBytes = UnauthenticatedLimits.BytesMax;
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Aborted);
+        deadline.CancelAfter(UnauthenticatedLimits.TimeMax);
         try
         {
-            while (Request.ContentLength is null or <= Most)
+            while (Request.ContentLength is null or <= MaxBytes)
             {
-                ReadResult read = await Request.BodyReader.ReadAsync(late.Token);
-                if (read.Buffer.Length > Most)
+                ReadResult read = await Request.BodyReader.ReadAsync(deadline.Token);
+                if (read.Buffer.Length > MaxBytes)
                 {
                     Request.BodyReader.AdvanceTo(read.Buffer.End);
                     break;
@@ -167,17 +169,18 @@ internal sealed class RequestContext(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status408RequestTimeout,
-                $"without a login a body has to come within {UnauthenticatedLimits.TimeMax.TotalSeconds} s"
+                "timed out reading the request body: an unauthenticated client must send the body within "
+                    + $"{UnauthenticatedLimits.TimeMax.TotalSeconds} s"
             );
         }
 
         throw new RequestRefusedException(
             StatusCodes.Status413PayloadTooLarge,
-            $"without a login a body has up to {Most} bytes, and this one has more"
+            $"request body too large: the limit for unauthenticated clients is {MaxBytes} bytes"
         );
     }
 
-    private async ValueTask<ReadOnlyMemory<byte>> ReadKnownAsync()
+    private async ValueTask<ReadOnlyMemory<byte>> ReadAuthenticatedBodyAsync()
     {
         var body = new ArrayBufferWriter<byte>((int)Math.Clamp(Request.ContentLength ?? 256, 1, 1 << 20));
         while (true)
@@ -191,7 +194,7 @@ internal sealed class RequestContext(
                 {
                     throw new RequestRefusedException(
                         StatusCodes.Status413PayloadTooLarge,
-                        $"the body is longer than {options.RequestBytesMax} bytes"
+                        $"request body too large: the limit is {options.RequestBytesMax} bytes"
                     );
                 }
 
@@ -215,7 +218,8 @@ internal sealed class RequestContext(
     }
 
     /// <summary>
-    /// Charges the request for the memory of its parsed values: a zero and a comma expand to about a hundred bytes.
+    /// Charges the request for the memory of its parsed values. Two bytes of JSON, such as <c>0,</c>, expand to about a
+    /// hundred bytes.
     /// </summary>
     /// <exception cref="RequestRefusedException">The memory budget is exhausted. The client should retry.</exception>
     internal ReadOnlyMemory<byte> Reserve(ReadOnlyMemory<byte> body)
@@ -225,7 +229,7 @@ internal sealed class RequestContext(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status413PayloadTooLarge,
-                "the request has more values than fit in memory; send them in several"
+                "the request contains too many values to fit in the memory limit; split it into several requests"
             );
         }
 
@@ -234,8 +238,8 @@ internal sealed class RequestContext(
         return body;
     }
 
-    // Enforces a pause limit. The bytes already received occupy memory, and the web server's own minimum data rate is
-    // very low.
+    // Times out if the client stops sending. The bytes already received occupy memory, and the web server's own minimum
+    // data rate is very low.
     private async ValueTask<ReadResult> ReadAsync()
     {
         ValueTask<ReadResult> reading = Request.BodyReader.ReadAsync(Aborted);
@@ -259,7 +263,7 @@ internal sealed class RequestContext(
         Request.BodyReader.AdvanceTo(read.Buffer.End);
         throw new RequestRefusedException(
             StatusCodes.Status408RequestTimeout,
-            $"nothing of the body has come for {RequestLimits.BodyPauseMax.TotalSeconds} s"
+            $"timed out reading the request body: no data was received for {RequestLimits.BodyPauseMax.TotalSeconds} s"
         );
     }
 
@@ -269,7 +273,7 @@ internal sealed class RequestContext(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                "too many bytes of requests are under way; try again"
+                "requests in progress are using too much memory; retry later"
             );
         }
     }
@@ -291,25 +295,25 @@ internal sealed class RequestContext(
     }
 
     /// <summary>
-    /// Reserves memory for a result and its rendered form, if available now. Thread-safe, because a query may start
-    /// after its request has ended.
+    /// Reserves memory for a result and the rendered response, if available now. Thread-safe, because a query may start
+    /// after the request has ended.
     /// </summary>
     internal bool TryReserveResponse(int bytesMax)
     {
         lock (_ending)
         {
-            if (_isOver)
+            if (_isDisposed)
             {
                 return false;
             }
 
             long bytes = ReservationFor(bytesMax);
-            _responseBytes = answers.TryReserve(Share, bytes) ? bytes : 0;
+            _responseBytes = responses.TryReserve(Share, bytes) ? bytes : 0;
             return _responseBytes > 0;
         }
     }
 
-    /// <summary>Reserves memory for a result and its rendered form, waiting if necessary.</summary>
+    /// <summary>Reserves memory for a result and the rendered response, waiting if necessary.</summary>
     /// <exception cref="RequestRefusedException">No memory became available in time.</exception>
     internal Task ReserveResponseAsync(int bytesMax) => WaitForMemoryAsync(ReservationFor(bytesMax));
 
@@ -318,18 +322,18 @@ internal sealed class RequestContext(
     {
         if (_responseBytes > 0)
         {
-            answers.Release(Share, _responseBytes);
+            responses.Release(Share, _responseBytes);
             _responseBytes = 0;
         }
     }
 
     private async Task WaitForMemoryAsync(long bytes)
     {
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(Aborted);
-        late.CancelAfter(Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Aborted);
+        deadline.CancelAfter(Timeout);
         try
         {
-            await answers.ReserveAsync(Share, bytes, late.Token);
+            await responses.ReserveAsync(Share, bytes, deadline.Token);
             _responseBytes = bytes;
         }
         catch (OperationCanceledException) when (!Aborted.IsCancellationRequested)
@@ -339,7 +343,8 @@ internal sealed class RequestContext(
     }
 
     /// <summary>
-    /// Sends a JSON response that may be large. It stays in memory until the client has read it, however slowly.
+    /// Sends a JSON response that may be large. The response stays in memory until the client has read it, however
+    /// slowly.
     /// </summary>
     /// <exception cref="RequestRefusedException">
     /// Other responses are waiting for their clients, and no memory became available in time. The client should retry.
@@ -358,13 +363,13 @@ internal sealed class RequestContext(
         long needed = output.WrittenCount > SmallResponseBytes ? output.WrittenCount : 0;
         if (needed < _responseBytes)
         {
-            answers.Release(Share, _responseBytes - needed);
+            responses.Release(Share, _responseBytes - needed);
             _responseBytes = needed;
         }
         else if (_responseBytes == 0 && needed > 0)
         {
             // The response was expected to be small, and isn't much larger.
-            await WaitForMemoryAsync(Math.Min(needed, answers.PerOwnerMax));
+            await WaitForMemoryAsync(Math.Min(needed, responses.PerOwnerMax));
         }
 
         Response.ContentType = type;
@@ -378,10 +383,10 @@ internal sealed class RequestContext(
     }
 
     // Enough for two copies, capped at one client's share.
-    private long ReservationFor(int bytesMax) => Math.Min(2L * bytesMax, answers.PerOwnerMax);
+    private long ReservationFor(int bytesMax) => Math.Min(2L * bytesMax, responses.PerOwnerMax);
 
     private static RequestRefusedException TooManyResponses() =>
-        new(StatusCodes.Status503ServiceUnavailable, "too many bytes of answers are under way; try again");
+        new(StatusCodes.Status503ServiceUnavailable, "responses in progress are using too much memory; retry later");
 
     /// <summary>Releases the memory reserved for the body and the response.</summary>
     public void Dispose()
@@ -393,11 +398,11 @@ internal sealed class RequestContext(
 
         lock (_ending)
         {
-            _isOver = true;
+            _isDisposed = true;
             ReleaseResponse();
         }
 
-        _guest?.Dismiss();
+        _connection?.Dismiss();
     }
 
     internal Task RespondAsync(int status, string text)

@@ -4,8 +4,8 @@ namespace Graft.Server;
 /// Triggers garbage collections after large responses, to free their memory for reuse and return it to the OS.
 /// </summary>
 /// <remarks>
-/// The runtime collects only after enough new allocation. After a burst of large responses it would retain all their
-/// memory for as long as the load stays low.
+/// The runtime collects only after enough new allocation. After a burst of large responses, their memory would stay
+/// allocated for as long as the load stays low.
 /// </remarks>
 /// <param name="time">The clock.</param>
 /// <param name="collect">
@@ -18,7 +18,7 @@ internal sealed class GcTrigger(TimeProvider time, Action<bool> collect, Func<lo
     private const long ReturnedAt = 32 << 20;
 
     /// <summary>
-    /// The largest heap for a blocking collection. Beyond it, the pause could cost a leader its leadership.
+    /// The largest heap for a blocking collection. With a larger heap, the pause could trigger a leader election.
     /// </summary>
     internal const long BlockingBytesMax = 512 << 20;
 

@@ -33,20 +33,20 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
     /// <exception cref="OperationCanceledException">The wait was canceled, and nothing was reserved.</exception>
     internal async Task ReserveAsync(string owner, long bytes, CancellationToken cancellation)
     {
-        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
-            _waiting.AddLast((owner, bytes, turn));
+            _waiting.AddLast((owner, bytes, completion));
             Admit_NeedsLock();
         }
 
         using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
             static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token),
-            turn
+            completion
         );
         try
         {
-            await turn.Task;
+            await completion.Task;
         }
         catch (OperationCanceledException)
         {
@@ -75,10 +75,10 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
         }
     }
 
-    // Whether a waiter has priority: one blocked on the shared budget, or one of the same owner. An owner at its own
-    // limit doesn't block others.
+    // Whether a waiter has priority over a new reservation: a waiter that is blocked on the shared budget, or one with
+    // the same owner. An owner that has reached the per-user limit doesn't block others.
     private bool IsAwaited_NeedsLock(string owner) =>
-        _waiting.Any(one => !one.Turn.Task.IsCompleted && (one.Owner == owner || one.Bytes > _free));
+        _waiting.Any(waiter => !waiter.Turn.Task.IsCompleted && (waiter.Owner == owner || waiter.Bytes > _free));
 
     private bool TryReserve_NeedsLock(string owner, long bytes)
     {
@@ -115,17 +115,17 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
 
         )
         {
-            LinkedListNode<(string Owner, long Bytes, TaskCompletionSource Turn)> one = next;
-            next = one.Next;
-            (string owner, long bytes, TaskCompletionSource turn) = one.Value;
-            if (turn.Task.IsCompleted)
+            LinkedListNode<(string Owner, long Bytes, TaskCompletionSource Turn)> waiter = next;
+            next = waiter.Next;
+            (string owner, long bytes, TaskCompletionSource completion) = waiter.Value;
+            if (completion.Task.IsCompleted)
             {
-                _waiting.Remove(one);
+                _waiting.Remove(waiter);
             }
             else if (TryReserve_NeedsLock(owner, bytes))
             {
-                _waiting.Remove(one);
-                if (!turn.TrySetResult())
+                _waiting.Remove(waiter);
+                if (!completion.TrySetResult())
                 {
                     Release_NeedsLock(owner, bytes);
                 }

@@ -15,10 +15,10 @@ internal sealed class QueueCapacity(int requestsMax, long bytesMax)
 
     /// <summary>Acquires a slot, waiting if necessary.</summary>
     /// <param name="bytes">The request's size.</param>
-    /// <param name="patience">The timeout.</param>
+    /// <param name="timeout">The timeout.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>Whether a slot was acquired. If so, the caller must call <see cref="Leave"/>.</returns>
-    internal async Task<bool> EnterAsync(long bytes, TimeSpan patience, CancellationToken cancellation)
+    internal async Task<bool> EnterAsync(long bytes, TimeSpan timeout, CancellationToken cancellation)
     {
         var wait = new Wait(bytes);
         lock (_gate)
@@ -37,9 +37,9 @@ internal sealed class QueueCapacity(int requestsMax, long bytesMax)
             return await wait.Task;
         }
 
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        over.CancelAfter(patience);
-        await using CancellationTokenRegistration registration = over.Token.UnsafeRegister(
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
+        await using CancellationTokenRegistration registration = deadline.Token.UnsafeRegister(
             static wait => ((Wait)wait!).TrySetResult(false),
             wait
         );

@@ -11,19 +11,21 @@ internal sealed class QueuedWrite(long sequence, SqlRequest request, long bytes,
 
     private readonly TaskCompletionSource<SqlWritten> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Its sequence number on this node, as returned to the client.</summary>
+    /// <summary>The write's sequence number on this node, as returned to the client.</summary>
     internal long Sequence => sequence;
 
     internal SqlRequest Request => request;
 
-    /// <summary>Its size, as counted against the queue's capacity.</summary>
+    /// <summary>The size that counts against the queue's capacity.</summary>
     internal long Bytes => bytes;
 
-    /// <summary>Whether a client is waiting for it, in which case it shouldn't be delayed for batching.</summary>
+    /// <summary>
+    /// Whether a client is waiting for the result, in which case the write shouldn't be delayed for batching.
+    /// </summary>
     internal bool IsAwaited => isAwaited;
 
     /// <summary>
-    /// Completes with its result and log index. For a write without statements, the index is that of the previous
+    /// Completes with the result and log index. For a write without statements, the index is that of the previous
     /// write.
     /// </summary>
     internal Task<SqlWritten> Done => _done.Task;

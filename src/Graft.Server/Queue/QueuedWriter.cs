@@ -25,7 +25,7 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
     /// <exception cref="OperationCanceledException">The write was canceled.</exception>
     internal async Task<SqlWritten> WriteAsync(SqlRequest request, CancellationToken cancellation)
     {
-        bool mayBeDone = false;
+        bool mayBeApplied = false;
         while (true)
         {
             try
@@ -47,20 +47,20 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
                 return written;
             }
             catch (Exception expired)
-                when (!mayBeDone
+                when (!mayBeApplied
                     && expired is SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired }
                 )
             {
                 _session = 0;
                 continue;
             }
-            catch (RejectedException passing) when (WriteAttempt.IsPassing(passing.Reason))
+            catch (RejectedException transient) when (WriteAttempt.IsPassing(transient.Reason))
             {
                 // The write had no effect. Retry once there is a leader.
             }
             catch (UnknownOutcomeException unknown) when (!unknown.IsAnswerLost && !unknown.IsForgotten)
             {
-                mayBeDone |= _session != 0;
+                mayBeApplied |= _session != 0;
             }
             catch (GraftException)
             {

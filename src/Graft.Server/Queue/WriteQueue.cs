@@ -7,10 +7,10 @@ namespace Graft.Server;
 
 /// <summary>A queue for asynchronous writes, which are accepted immediately and written in batches.</summary>
 /// <remarks>
-/// (1) Until written, they exist only in this node's memory. A client that can't afford to lose a write must not queue
-/// it, or must wait for it. (2) They are written in the order they were accepted. Writes without their own transaction
-/// share a log entry. (3) Failures are returned to a waiting client, and the last <see cref="FailuresMax"/> are kept
-/// for inspection.
+/// (1) Until written, queued writes exist only in this node's memory. A client that can't afford to lose a write must
+/// either bypass the queue or wait for the result. (2) Writes are applied in the order they were accepted. Writes
+/// without their own transaction share a log entry. (3) Failures are returned to a waiting client, and the last
+/// <see cref="FailuresMax"/> are kept for inspection.
 /// </remarks>
 internal sealed partial class WriteQueue : IAsyncDisposable
 {
@@ -37,11 +37,11 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     private LogIndex _last;
 
     /// <param name="writer">Writes the requests.</param>
-    /// <param name="room">Limits the queue's capacity.</param>
-    /// <param name="patience">How long shutdown waits for queued writes. Any that remain aren't written.</param>
-    internal WriteQueue(QueuedWriter writer, QueueCapacity room, TimeSpan patience)
+    /// <param name="capacity">Limits the queue's capacity.</param>
+    /// <param name="drainTimeout">How long shutdown waits for queued writes. Any that remain aren't written.</param>
+    internal WriteQueue(QueuedWriter writer, QueueCapacity capacity, TimeSpan drainTimeout)
     {
-        (_writer, _capacity, _drainTimeout) = (writer, room, patience);
+        (_writer, _capacity, _drainTimeout) = (writer, capacity, drainTimeout);
         _loop = RunAsync();
     }
 
@@ -64,20 +64,20 @@ internal sealed partial class WriteQueue : IAsyncDisposable
 
     /// <summary>Enqueues a write as soon as there is capacity.</summary>
     /// <param name="request">The request. One without statements completes once all earlier writes have.</param>
-    /// <param name="bytes">Its size.</param>
-    /// <param name="isAwaited">Whether a client is waiting for it.</param>
-    /// <param name="patience">How long to wait for capacity.</param>
+    /// <param name="bytes">The request's size.</param>
+    /// <param name="isAwaited">Whether a client is waiting for the result.</param>
+    /// <param name="timeout">How long to wait for capacity.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>Null if the wait timed out or the queue has shut down.</returns>
     internal async Task<QueuedWrite?> AddAsync(
         SqlRequest request,
         long bytes,
         bool isAwaited,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
-        if (!await _capacity.EnterAsync(bytes, patience, cancellation))
+        if (!await _capacity.EnterAsync(bytes, timeout, cancellation))
         {
             return null;
         }
@@ -125,8 +125,8 @@ internal sealed partial class WriteQueue : IAsyncDisposable
 
     private async Task GatherAsync(List<QueuedWrite> batch)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(_abandon.Token);
-        over.CancelAfter(FlushInterval);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_abandon.Token);
+        deadline.CancelAfter(FlushInterval);
         try
         {
             do
@@ -139,7 +139,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
             } while (
                 batch.Count < BatchMax
                 && !batch.Exists(static write => write.IsAwaited)
-                && await _waiting.Reader.WaitToReadAsync(over.Token)
+                && await _waiting.Reader.WaitToReadAsync(deadline.Token)
             );
         }
         catch (OperationCanceledException)
@@ -171,7 +171,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         request is { User: null, AllOrNothing: false, BindStrictly: false, StepBudget: SqlRequest.DefaultStepBudget }
         && !request.Statements.Any(static statement => ActsOnOthers().IsMatch(statement.Sql));
 
-    // No match timeout: a process suspended mid-match would exceed it, and the exception would kill the queue. The
+    // No match timeout: a process suspended mid-match would time out, and the exception would kill the queue. The
     // pattern doesn't backtrack.
     [GeneratedRegex(
         @"\b(?:BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|last_insert_rowid|changes|total_changes)\b",
@@ -199,29 +199,29 @@ internal sealed partial class WriteQueue : IAsyncDisposable
 
     private async Task WriteAsync(List<QueuedWrite> writes)
     {
-        QueuedWrite[] full = [.. writes.Where(static write => write.Request.Statements.Count > 0)];
-        if (full.Length > 0)
+        QueuedWrite[] nonEmpty = [.. writes.Where(static write => write.Request.Statements.Count > 0)];
+        if (nonEmpty.Length > 0)
         {
             SqlRequest merged =
-                full.Length == 1
-                    ? full[0].Request
-                    : new SqlRequest([.. full.SelectMany(static write => write.Request.Statements)])
+                nonEmpty.Length == 1
+                    ? nonEmpty[0].Request
+                    : new SqlRequest([.. nonEmpty.SelectMany(static write => write.Request.Statements)])
                     {
                         AnswerBytesMax = int.MaxValue,
-                        Sender = full[0].Request.Sender,
+                        Sender = nonEmpty[0].Request.Sender,
                     };
             (SqlAnswer answer, bool isOfLog) = await ResultOfAsync(merged);
-            if (isOfLog && answer.Refusal is not null && full.Length > 1)
+            if (isOfLog && answer.Refusal is not null && nonEmpty.Length > 1)
             {
                 // One of the writes rolled back the whole entry. Retry each separately so that the others succeed.
-                foreach (QueuedWrite write in full)
+                foreach (QueuedWrite write in nonEmpty)
                 {
                     await WriteAsync([write]);
                 }
             }
             else
             {
-                Distribute(full, answer);
+                Distribute(nonEmpty, answer);
             }
         }
 
@@ -232,8 +232,9 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         }
     }
 
-    // Converts replication failures into results, so that they reach waiting clients and the failure list. Only a
-    // request that the log itself rejected is known to have had no effect and may be retried in parts.
+    // Converts replication failures into results, so that they reach waiting clients and the failure list. IsOfLog is
+    // true if the result came from the state machine. Only then is a rejected request known to have had no effect, so
+    // that its writes may be retried separately.
     private async Task<(SqlAnswer Answer, bool IsOfLog)> ResultOfAsync(SqlRequest request)
     {
         try
@@ -247,17 +248,20 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            return Refused("the node has stopped; whether this was written isn't known if it was on its way");
+            return Refused(
+                "the node stopped before the write was acknowledged; if the write had already been sent, the "
+                    + "outcome is unknown"
+            );
         }
 #pragma warning disable CA1031 // Fail only this write, or the later ones would wait forever.
-        catch (Exception unforeseen)
+        catch (Exception exception)
         {
-            return Refused($"whether this was written isn't known: {unforeseen.Message}");
+            return Refused($"the outcome of the write is unknown: {exception.Message}");
         }
 #pragma warning restore CA1031
 
-        static (SqlAnswer Answer, bool IsOfLog) Refused(string why) =>
-            (new SqlAnswer([], 0, new SqlFailure(-1, 1, why)), false);
+        static (SqlAnswer Answer, bool IsOfLog) Refused(string message) =>
+            (new SqlAnswer([], 0, new SqlFailure(-1, 1, message)), false);
     }
 
     private void Distribute(QueuedWrite[] writes, SqlAnswer answer)

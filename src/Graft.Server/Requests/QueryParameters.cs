@@ -111,12 +111,12 @@ internal sealed class QueryParameters
 
         if (Find("typing") is { } typing && typing is not ("lossless" or "rqlite"))
         {
-            throw new RequestRefusedException("typing is rqlite or lossless");
+            throw new RequestRefusedException("typing must be rqlite or lossless");
         }
 
         if (Find("format") is { } format && format is not ("json" or "ndjson"))
         {
-            throw new RequestRefusedException("format is json or ndjson");
+            throw new RequestRefusedException("format must be json or ndjson");
         }
     }
 

@@ -2,7 +2,7 @@ namespace Graft.Server;
 
 /// <summary>Thrown to reject an invalid request. The request had no effect.</summary>
 /// <param name="status">The HTTP status of the response.</param>
-/// <param name="message">The error message, in rqlite's wording if it has one.</param>
+/// <param name="message">The error message, in rqlite's wording if rqlite has an equivalent error.</param>
 internal sealed class RequestRefusedException(int status, string message) : Exception(message)
 {
     internal RequestRefusedException(string message)

@@ -22,7 +22,7 @@ internal static class SqlEncoding
     /// <param name="body">The encoded text.</param>
     /// <param name="contentType">The request's Content-Type.</param>
     /// <param name="isLoaded">
-    /// Whether the text may be a user's file, whose code page is then detected from its content if unambiguous.
+    /// Whether the text may be a user's file. If so, the code page is detected from the content when unambiguous.
     /// </param>
     /// <exception cref="RequestRefusedException">
     /// The text can't be decoded. The message gives the line and a remedy.
@@ -33,8 +33,8 @@ internal static class SqlEncoding
         Encoding? encoding = OfText(bytes);
         if (encoding is null && !Utf8.IsValid(bytes))
         {
-            using var letters = new MemoryStream(body.ToArray());
-            encoding = OfHeader(contentType) ?? (isLoaded ? DetectFromContent(letters) : null);
+            using var stream = new MemoryStream(body.ToArray());
+            encoding = OfHeader(contentType) ?? (isLoaded ? DetectFromContent(stream) : null);
         }
 
         if (encoding is null)
@@ -46,19 +46,19 @@ internal static class SqlEncoding
         {
             return SqlTextCheck.WithoutZeros(encoding.GetString(bytes[BomLengthOf(bytes, encoding)..]));
         }
-        catch (DecoderFallbackException wrong)
+        catch (DecoderFallbackException exception)
         {
-            throw Refused(encoding, wrong);
+            throw Refused(encoding, exception);
         }
     }
 
-    /// <summary>Transcodes a file to UTF-8 if it is in another encoding.</summary>
+    /// <summary>Transcodes a file from another encoding to UTF-8.</summary>
     /// <param name="text">The file.</param>
     /// <param name="contentType">The request's Content-Type.</param>
     /// <param name="newFile">Returns a path for the converted file.</param>
     /// <param name="cancellation">Cancels the conversion.</param>
     /// <returns>
-    /// A temporary file that is deleted when the stream closes, or null if the text is UTF-8 or its encoding is
+    /// A temporary file that is deleted when the stream closes, or null if the text is UTF-8 or the encoding is
     /// unknown.
     /// </returns>
     /// <exception cref="RequestRefusedException">The text isn't valid in its declared encoding.</exception>
@@ -102,9 +102,9 @@ internal static class SqlEncoding
         catch (Exception failed)
         {
             await converted.DisposeAsync();
-            if (failed is DecoderFallbackException wrong)
+            if (failed is DecoderFallbackException decodingError)
             {
-                throw Refused(encoding, wrong);
+                throw Refused(encoding, decodingError);
             }
 
             throw;
@@ -146,12 +146,12 @@ internal static class SqlEncoding
         try
         {
             return TextEncoding
-                .Find(text, "name it, for example Content-Type: text/plain; charset=windows-1252")
+                .Find(text, "specify the encoding, for example Content-Type: text/plain; charset=windows-1252")
                 .Encoding;
         }
-        catch (FormatException unclear)
+        catch (FormatException exception)
         {
-            throw new RequestRefusedException(unclear.Message);
+            throw new RequestRefusedException(exception.Message);
         }
     }
 
@@ -171,6 +171,6 @@ internal static class SqlEncoding
     private static int BomLengthOf(ReadOnlySpan<byte> start, Encoding encoding) =>
         encoding.GetPreamble() is { Length: > 0 } mark && start.StartsWith(mark) ? mark.Length : 0;
 
-    private static RequestRefusedException Refused(Encoding encoding, DecoderFallbackException wrong) =>
-        new($"the text isn't {encoding.WebName}: {wrong.Message}");
+    private static RequestRefusedException Refused(Encoding encoding, DecoderFallbackException exception) =>
+        new($"the SQL text is not valid {encoding.WebName}: {exception.Message}");
 }

@@ -5,8 +5,8 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// Validates that SQLite will read a SQL text as its sender wrote it: the text must be UTF-8 and contain no zero byte,
-/// at which SQLite stops reading. Accepts the text in chunks.
+/// Validates that SQLite will read a SQL text exactly as sent: the text must be UTF-8 and contain no zero byte, at
+/// which SQLite stops reading. Accepts the text in chunks.
 /// </summary>
 internal sealed class SqlTextCheck
 {
@@ -16,7 +16,7 @@ internal sealed class SqlTextCheck
     private long _checked;
     private long _zeroAt = -1;
 
-    /// <summary>The UTF-8 byte order mark, which some editors add. It isn't part of any statement.</summary>
+    /// <summary>The UTF-8 byte order mark, which some editors add. The mark isn't part of any statement.</summary>
     internal static ReadOnlySpan<byte> Bom => [0xEF, 0xBB, 0xBF];
 
     /// <summary>Validates and decodes a SQL text that is entirely in memory.</summary>
@@ -42,8 +42,8 @@ internal sealed class SqlTextCheck
             : sql[..zero];
     }
 
-    /// <summary>Validates a file from its beginning.</summary>
-    /// <returns>Its length without trailing zero bytes.</returns>
+    /// <summary>Validates a whole file, starting at position zero.</summary>
+    /// <returns>The file's length without trailing zero bytes.</returns>
     /// <exception cref="RequestRefusedException">
     /// The text is invalid. The message gives the line and a remedy.
     /// </exception>
@@ -76,8 +76,10 @@ internal sealed class SqlTextCheck
         {
             int at = TextEncoding.ValidUtf8Length(whole);
             throw new RequestRefusedException(
-                $"the text isn't UTF-8: line {_line + whole[..at].Count((byte)'\n')} has the byte 0x{whole[at]:X2}. Say what it is, for example Content-Type: text/plain; charset=windows-1252,"
-                    + " or convert it: iconv -f WINDOWS-1252 -t UTF-8 dump.sql > utf8.sql"
+                $"the SQL text is not valid UTF-8: line {_line + whole[..at].Count((byte)'\n')} contains the byte "
+                    + $"0x{whole[at]:X2}. Specify the encoding, for example Content-Type: text/plain; "
+                    + "charset=windows-1252,"
+                    + " or convert the file: iconv -f WINDOWS-1252 -t UTF-8 dump.sql > utf8.sql"
             );
         }
 
@@ -98,6 +100,7 @@ internal sealed class SqlTextCheck
 
     private static RequestRefusedException ZeroIn(int line) =>
         new(
-            $"line {line} of the SQL has a zero byte, behind which SQLite reads nothing. Remove it; a value that has one is written as its bytes: CAST(x'610062' AS TEXT)"
+            $"line {line} of the SQL contains a zero byte (NUL), and SQLite would ignore everything after it. "
+                + "Remove the byte, or write the value in hexadecimal: CAST(x'610062' AS TEXT)"
         );
 }

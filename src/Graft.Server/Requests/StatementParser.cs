@@ -15,7 +15,7 @@ internal static class StatementParser
     private const string NotJson = "invalid JSON body";
     private const string NotARequest = "invalid request";
     private const string ExpectedRows = "$expected_rows";
-    private const string NotUtf8 = NotJson + """: a text isn't UTF-8; send it as {"$text":"<base64>"}""";
+    private const string NotUtf8 = NotJson + """: a string is not valid UTF-8; send it as {"$text":"<base64>"}""";
 
     /// <summary>Parses the statements.</summary>
     /// <param name="body">
@@ -130,8 +130,8 @@ internal static class StatementParser
             : throw new RequestRefusedException(NotUtf8);
     }
 
-    // The object's members are named parameters, unless the first member marks it as a tagged value or an expected row
-    // count.
+    // The object's members are named parameters, unless the first member is a value tag, such as $blob, or
+    // $expected_rows.
     private static void ReadObject(
         ref Utf8JsonReader reader,
         ReadOnlyMemory<byte> body,
@@ -184,7 +184,10 @@ internal static class StatementParser
                     && TaggedValue.IsTag(tag)
                     && reader.Read()
                     ? ReadTagged(ref reader, tag)
-                    : throw new RequestRefusedException("unsupported type: an object within parameters");
+                    : throw new RequestRefusedException(
+                        "unsupported type: a parameter value must not be an object, except for $integer, $real, "
+                            + "$text or $blob"
+                    );
             default:
                 ReadOnlyMemory<byte> text = ReadText(ref reader, body);
                 return !isLossless && TryReadHex(text.Span, out byte[] blob)
@@ -200,17 +203,19 @@ internal static class StatementParser
         && reader.Read()
         && reader.TokenType == JsonTokenType.EndObject
             ? rows
-            : throw new RequestRefusedException($"{ExpectedRows} takes a number of rows, alone in its object");
+            : throw new RequestRefusedException(
+                $"{ExpectedRows} must be a non-negative integer and the only member of its object"
+            );
 
     private static SqlValue ReadTagged(ref Utf8JsonReader reader, string tag)
     {
         SqlValue value =
             reader.TokenType == JsonTokenType.String && TaggedValue.TryRead(tag, reader.GetString()!, out SqlValue read)
                 ? read
-                : throw new RequestRefusedException($"{tag} takes {TaggedValue.Describe(tag)}");
+                : throw new RequestRefusedException($"{tag} must be {TaggedValue.Describe(tag)}");
         return reader.Read() && reader.TokenType == JsonTokenType.EndObject
             ? value
-            : throw new RequestRefusedException($"{tag} stands alone in its object");
+            : throw new RequestRefusedException($"{tag} must be the only member of its object");
     }
 
     private static SqlValue ReadNumber(ref Utf8JsonReader reader)
@@ -224,7 +229,8 @@ internal static class StatementParser
         if (!reader.ValueSpan.ContainsAny((byte)'.', (byte)'e', (byte)'E'))
         {
             throw new RequestRefusedException(
-                $"invalid number {Text(reader)}: it doesn't fit 64 bits; write it as a real ({Text(reader)}.0) or as a text"
+                $"invalid number {Text(reader)}: out of range for a 64-bit integer; "
+                    + $"send a real ({Text(reader)}.0) or a string instead"
             );
         }
 
@@ -240,7 +246,9 @@ internal static class StatementParser
         {
             if (reader.TokenType != JsonTokenType.Number || !reader.TryGetByte(out byte value))
             {
-                throw new RequestRefusedException("unsupported type: an array that isn't of bytes, 0 to 255");
+                throw new RequestRefusedException(
+                    "unsupported type: an array parameter must contain only bytes (integers from 0 to 255)"
+                );
             }
 
             bytes.Add(value);

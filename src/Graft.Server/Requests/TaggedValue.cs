@@ -25,9 +25,9 @@ internal static class TaggedValue
     internal static string Describe(string tag) =>
         tag switch
         {
-            Integer => "an integer of 64 bits as a string",
-            Real => "a number, Infinity, -Infinity or NaN as a string",
-            _ => "base64 as a string",
+            Integer => "a string that contains a 64-bit integer",
+            Real => "a string that contains a number, Infinity, -Infinity or NaN",
+            _ => "a base64 string",
         };
 
     internal static bool TryRead(string tag, string content, out SqlValue value)

@@ -14,9 +14,9 @@ internal static class ValueCount
         int depth = 0;
         for (int at = json.IndexOfAny("\",[]"u8); at >= 0; at = json.IndexOfAny("\",[]"u8))
         {
-            byte sign = json[at];
+            byte character = json[at];
             json = json[(at + 1)..];
-            switch (sign)
+            switch (character)
             {
                 case (byte)'[':
                     depth++;

@@ -4,8 +4,8 @@ namespace Graft.Server;
 internal sealed record AnswerForm
 {
     /// <summary>
-    /// Whether to use the query format, in which a statement without rows has an empty result instead of a report of
-    /// its changes.
+    /// Whether to use the query format, in which a statement without rows has an empty result instead of a change
+    /// count.
     /// </summary>
     internal bool IsOfQuery { get; init; }
 
@@ -17,8 +17,8 @@ internal sealed record AnswerForm
     internal bool IsQualified { get; init; }
 
     /// <summary>
-    /// Whether each statement gets a result. Otherwise each SQL text in the request gets one, that of its last
-    /// statement.
+    /// Whether each statement gets a result. Otherwise each SQL text in the request gets one result, from the last
+    /// statement in that text.
     /// </summary>
     internal bool IsOfEachStatement { get; init; }
 

@@ -58,8 +58,8 @@ internal sealed class AnswerWriter
         WriteTail(error, tail);
     }
 
-    // A SQL text may contain several statements, all of which ran. Its result is its first error, or else its last
-    // statement's result.
+    // A SQL text may contain several statements, all of which ran. The text's result is the first error, or else the
+    // last statement's result.
     private static IEnumerable<SqlResult?> ByText(
         SqlAnswer answer,
         IReadOnlyList<SqlStatement> statements,

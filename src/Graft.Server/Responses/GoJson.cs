@@ -8,8 +8,8 @@ namespace Graft.Server;
 /// Writes JSON that is byte-identical to the output of Go's encoder, which rqlite clients were written against.
 /// </summary>
 /// <remarks>
-/// Escapes <c>&lt;</c>, <c>&gt;</c>, <c>&amp;</c>, U+2028 and U+2029 in addition to what JSON requires. Invalid UTF-8
-/// bytes become U+FFFD. Pretty output is indented by four spaces.
+/// Escapes <c>&lt;</c>, <c>&gt;</c>, <c>&amp;</c>, U+2028 and U+2029 in addition to the characters that JSON requires
+/// escaping. Invalid UTF-8 bytes become U+FFFD. Pretty output is indented by four spaces.
 /// </remarks>
 /// <param name="output">The destination.</param>
 /// <param name="isPretty">Whether to put each member and element on its own line.</param>

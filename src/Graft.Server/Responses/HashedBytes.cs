@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Graft.Server;
 
-/// <summary>A buffer writer that computes the SHA-256 of its input without retaining it.</summary>
+/// <summary>A buffer writer that computes the SHA-256 of the written bytes without retaining them.</summary>
 internal sealed class HashedBytes : IBufferWriter<byte>, IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

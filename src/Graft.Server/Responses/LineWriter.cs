@@ -21,7 +21,7 @@ namespace Graft.Server;
 /// <param name="form">The response format.</param>
 internal sealed class LineWriter(PipeWriter output, AnswerForm form)
 {
-    // Roughly what a connection accepts in one flush without blocking.
+    // Roughly the number of bytes that a connection accepts in one flush without blocking.
     private const int FlushBytes = 64 << 10;
 
     /// <param name="answer">The request's results.</param>
@@ -35,12 +35,12 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
     /// Streams a result that arrives in chunks. Nothing is retained, and the next chunk is read only once the client
     /// has accepted the current one.
     /// </summary>
-    /// <param name="pieces">The chunks of one result. See <see cref="SqliteStateMachine.StreamAsync"/>.</param>
+    /// <param name="chunks">The chunks of one result. See <see cref="SqliteStateMachine.StreamAsync"/>.</param>
     /// <param name="level">The consistency level of a read, or null for a write.</param>
     /// <param name="index">The log index of a write, or the applied index that a read saw.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     internal async Task WriteAsync(
-        IAsyncEnumerable<SqlAnswer> pieces,
+        IAsyncEnumerable<SqlAnswer> chunks,
         string? level,
         ulong index,
         CancellationToken cancellation
@@ -48,15 +48,15 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
     {
         SqlFailure? refusal = null;
         RowShape? shape = null;
-        await foreach (SqlAnswer piece in pieces.WithCancellation(cancellation))
+        await foreach (SqlAnswer chunk in chunks.WithCancellation(cancellation))
         {
-            refusal = piece.Refusal;
-            for (int i = 0; i < piece.Results.Count; i++)
+            refusal = chunk.Refusal;
+            for (int i = 0; i < chunk.Results.Count; i++)
             {
                 // A chunk's first result continues the rows that the previous chunk ended with.
                 shape =
-                    i == 0 && shape is not null && piece.Results[0] is SqlRows ? shape : WriteHead(piece.Results[i]);
-                await WriteRowsAsync(piece.Results[i], shape, cancellation);
+                    i == 0 && shape is not null && chunk.Results[0] is SqlRows ? shape : WriteHead(chunk.Results[i]);
+                await WriteRowsAsync(chunk.Results[i], shape, cancellation);
             }
         }
 

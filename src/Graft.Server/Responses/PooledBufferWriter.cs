@@ -12,7 +12,7 @@ internal sealed class PooledBufferWriter : IBufferWriter<byte>, IDisposable
     private const int FirstBytes = 4 * 1024;
     private const int LargestBytes = 256 * 1024;
 
-    // Limit each write, because a connection copies everything it is given before it applies backpressure.
+    // Limit each write, because a connection copies the whole write before applying backpressure.
     private const int SentAtOnce = 64 * 1024;
 
     private readonly Queue<(byte[] Bytes, int Length)> _full = new();
@@ -57,7 +57,7 @@ internal sealed class PooledBufferWriter : IBufferWriter<byte>, IDisposable
         SendAsync(async (piece, _) => await target.WriteAsync(piece, cancellation));
 
     /// <summary>Sends all buffered bytes through a callback.</summary>
-    /// <param name="send">Receives each chunk and whether it is the last.</param>
+    /// <param name="send">Receives each chunk, and true for the last one.</param>
     internal async ValueTask SendAsync(Func<ReadOnlyMemory<byte>, bool, ValueTask> send)
     {
         _full.Enqueue((_last, _length));
@@ -79,7 +79,7 @@ internal sealed class PooledBufferWriter : IBufferWriter<byte>, IDisposable
         }
     }
 
-    // The pool retains its arrays, so an oversized value gets an unpooled segment.
+    // The pool retains returned arrays, so an oversized value gets an unpooled segment.
     private static byte[] Rent(int bytes) =>
         bytes > LargestBytes ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
 

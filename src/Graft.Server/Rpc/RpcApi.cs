@@ -36,12 +36,12 @@ internal sealed class RpcApi(
     private static Route RouteOf(
         string path,
         RequiredPermission needs,
-        Func<RequestContext, ProtobufFields, ProtobufWriter, Task> answer
+        Func<RequestContext, ProtobufFields, ProtobufWriter, Task> handler
     ) =>
         new(path, needs)
         {
             Post = exchange =>
-                RpcCall.ServeAsync(exchange, (message, reply) => answer(exchange, new ProtobufFields(message), reply)),
+                RpcCall.ServeAsync(exchange, (message, reply) => handler(exchange, new ProtobufFields(message), reply)),
             PostReads = needs != RequiredPermission.Writing,
         };
 
@@ -56,7 +56,7 @@ internal sealed class RpcApi(
 
         if (lifetime <= TimeSpan.Zero || lifetime > SessionLifetimeMax)
         {
-            throw new RequestRefusedException("a session's lifetime is above zero, and at most a year");
+            throw new RequestRefusedException("the session lifetime must be positive and at most one year");
         }
 
         reply.WriteNumber(1, await cluster.Group.OpenSessionAsync(lifetime));
@@ -94,8 +94,9 @@ internal sealed class RpcApi(
         if (isIdempotent ? session != 0 || number != 0 : session == 0 || number == 0)
         {
             throw new RequestRefusedException(
-                "a write has a session and a number, so that it takes effect once although it is sent again; call "
-                    + "OpenSession first, or set idempotent, without them, if the command may be carried out twice"
+                "a write must set session and number so that it is applied exactly once even if retried; call "
+                    + "OpenSession first, or, if the command is safe to apply twice, set idempotent and "
+                    + "omit both fields"
             );
         }
 
@@ -105,7 +106,8 @@ internal sealed class RpcApi(
         reply.WriteBytes(2, answer);
     }
 
-    // Doesn't return the write's result. To get it, the client resends the write with the same sequence number.
+    // Doesn't return the write's result. A client that needs the result resends the write with the same sequence
+    // number.
     private async Task ResolveAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
     {
         (ulong session, ulong number) = (0, 0);
@@ -118,7 +120,7 @@ internal sealed class RpcApi(
 
         if (session == 0 || number == 0)
         {
-            throw new RequestRefusedException("a write is asked about by its session and its number, both above zero");
+            throw new RequestRefusedException("session and number must both be set to identify the write");
         }
 
         try
@@ -139,7 +141,7 @@ internal sealed class RpcApi(
     private async Task ReadAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
     {
         ReadOnlyMemory<byte> query = default;
-        (int consistency, TimeSpan age, ulong least) = (0, default, 0);
+        (int consistency, TimeSpan age, ulong minIndex) = (0, default, 0);
         while (fields.Read())
         {
             switch (fields.Field)
@@ -154,7 +156,7 @@ internal sealed class RpcApi(
                     age = ReadDuration(fields.Message());
                     break;
                 case 4:
-                    least = fields.UInt64();
+                    minIndex = fields.UInt64();
                     break;
                 case 5:
                     CheckGroup(fields.UInt64());
@@ -171,9 +173,9 @@ internal sealed class RpcApi(
             2 => "level=weak",
             3 when age <= TimeSpan.Zero => "level=linearizable",
             3 => string.Create(CultureInfo.InvariantCulture, $"level=none&freshness={age.TotalMicroseconds:0}us"),
-            4 => string.Create(CultureInfo.InvariantCulture, $"min_index={least}"),
+            4 => string.Create(CultureInfo.InvariantCulture, $"min_index={minIndex}"),
             5 => "level=none",
-            _ => throw new RequestRefusedException($"this node doesn't know the consistency {consistency}"),
+            _ => throw new RequestRefusedException($"unknown read consistency {consistency}"),
         };
         (ulong index, byte[] answer) = await RunAsync(exchange, data.QueryAsync, query, level, key: null);
         reply.WriteBytes(1, answer);
@@ -219,14 +221,14 @@ internal sealed class RpcApi(
         {
             throw new RequestRefusedException(
                 StatusCodes.Status404NotFound,
-                $"'{service}' isn't known: ask for '', '{Group}' or '{Leader}'"
+                $"unknown service '{service}': expected '', '{Group}' or '{Leader}'"
             );
         }
 
-        DefaultHttpContext asked = ContextOf(exchange, default);
-        using RequestContext inner = begin(asked, QueryParameters.Parse(""));
+        DefaultHttpContext context = ContextOf(exchange, default);
+        using RequestContext inner = begin(context, QueryParameters.Parse(""));
         await administration.ReadyAsync(inner);
-        reply.WriteNumber(1, asked.Response.StatusCode == StatusCodes.Status200OK ? Serving : NotServing);
+        reply.WriteNumber(1, context.Response.StatusCode == StatusCodes.Status200OK ? Serving : NotServing);
     }
 
     // Zero, the value of an omitted field, means the default group.
@@ -234,7 +236,9 @@ internal sealed class RpcApi(
     {
         if (group > GraftNode.DefaultGroup.Value)
         {
-            throw new RequestRefusedException($"a server has one group, its database, and not {group}: name none");
+            throw new RequestRefusedException(
+                $"unknown group {group}: a Graft server has only the default group, so omit the group field"
+            );
         }
     }
 
@@ -260,7 +264,7 @@ internal sealed class RpcApi(
                 : string.Create(CultureInfo.InvariantCulture, $"{parameters}&timeout={timeout:0}ms");
         RequestContext inner = begin(context, QueryParameters.Parse(limited));
 
-        // The response stays in memory until the client has read it, so release its reservation only then.
+        // The response stays in memory until the client has read it, so release the memory reservation only then.
         exchange.Response.RegisterForDispose(inner);
         inner.Admit(exchange.Caller);
         await serve(inner);
@@ -290,7 +294,8 @@ internal sealed class RpcApi(
             nanoseconds = fields.Field == 2 ? fields.Int32() : nanoseconds;
         }
 
-        long most = (long)SessionLifetimeMax.TotalSeconds + 1;
-        return TimeSpan.FromSeconds(Math.Clamp(seconds, -1, most)) + TimeSpan.FromMicroseconds(nanoseconds / 1_000);
+        long maxSeconds = (long)SessionLifetimeMax.TotalSeconds + 1;
+        return TimeSpan.FromSeconds(Math.Clamp(seconds, -1, maxSeconds))
+            + TimeSpan.FromMicroseconds(nanoseconds / 1_000);
     }
 }

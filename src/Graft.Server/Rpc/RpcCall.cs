@@ -17,11 +17,11 @@ internal static class RpcCall
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromDays(1);
 
     /// <summary>Serves a gRPC call and reports failures as a gRPC status.</summary>
-    /// <param name="exchange">The request. Its caller is authenticated and has the route's permission.</param>
-    /// <param name="answer">Reads the request message and writes the response message.</param>
+    /// <param name="exchange">The request, whose caller is authenticated and has the route's permission.</param>
+    /// <param name="handler">Reads the request message and writes the response message.</param>
     internal static async Task ServeAsync(
         RequestContext exchange,
-        Func<ReadOnlyMemory<byte>, ProtobufWriter, Task> answer
+        Func<ReadOnlyMemory<byte>, ProtobufWriter, Task> handler
     )
     {
         if (
@@ -31,7 +31,7 @@ internal static class RpcCall
         {
             throw new RequestRefusedException(
                 StatusCodes.Status415UnsupportedMediaType,
-                "this takes calls of gRPC, which come by HTTP/2"
+                "this endpoint accepts only gRPC calls (HTTP/2 with Content-Type: application/grpc)"
             );
         }
 
@@ -41,7 +41,7 @@ internal static class RpcCall
         {
             using var message = new PooledBufferWriter();
             ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
-            await answer(Unpack(body), new ProtobufWriter(message));
+            await handler(Unpack(body), new ProtobufWriter(message));
             byte[] head = new byte[HeadBytes];
             BinaryPrimitives.WriteUInt32BigEndian(head.AsSpan(1), checked((uint)message.WrittenCount));
             await exchange.Response.BodyWriter.WriteAsync(head, exchange.Aborted);
@@ -49,10 +49,10 @@ internal static class RpcCall
             exchange.Response.AppendTrailer("grpc-status", "0");
             return;
         }
-        catch (HranaException damaged)
+        catch (HranaException malformed)
         {
             refusal = RpcRefusal.Of(
-                new RequestRefusedException($"the message isn't one of graft.proto: {damaged.Message}")
+                new RequestRefusedException($"the request message does not match graft.proto: {malformed.Message}")
             );
         }
         catch (Exception failure) when (Failures.IsKnown(failure) && !exchange.Aborted.IsCancellationRequested)
@@ -87,22 +87,22 @@ internal static class RpcCall
             'u' => TimeSpan.FromMicroseconds(1),
             _ => TimeSpan.Zero,
         };
-        double most = TimeoutMax / (unit == TimeSpan.Zero ? TimeoutMax : unit);
-        return unit * Math.Min(count, most) * 0.9;
+        double maxCount = TimeoutMax / (unit == TimeSpan.Zero ? TimeoutMax : unit);
+        return unit * Math.Min(count, maxCount) * 0.9;
     }
 
     private static ReadOnlyMemory<byte> Unpack(ReadOnlyMemory<byte> body)
     {
         if (body.Length < HeadBytes || BinaryPrimitives.ReadUInt32BigEndian(body.Span[1..]) != body.Length - HeadBytes)
         {
-            throw new RequestRefusedException("the body isn't one message of gRPC");
+            throw new RequestRefusedException("the request body must contain exactly one gRPC message");
         }
 
         return body.Span[0] == 0
             ? body[HeadBytes..]
             : throw new RequestRefusedException(
                 StatusCodes.Status501NotImplemented,
-                "the message is compressed, and isn't unpacked here"
+                "compressed gRPC messages are not supported; disable compression in the client"
             );
     }
 }

@@ -5,8 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// A failure as a gRPC status. <c>graft.proto</c> documents what callers may conclude from each code, and the error
-/// details.
+/// A failure as a gRPC status. <c>graft.proto</c> documents the meaning of each code, and the error details.
 /// </summary>
 /// <param name="Code">The status code (https://grpc.github.io/grpc/core/md_doc_statuscodes.html).</param>
 /// <param name="Reason">The machine-readable reason.</param>

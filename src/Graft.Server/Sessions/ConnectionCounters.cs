@@ -6,12 +6,12 @@ namespace Graft.Server;
 
 /// <summary>
 /// Tracks a client connection's values of <c>last_insert_rowid()</c> and <c>changes()</c>. Each request may run on a
-/// different SQLite connection, so the initial values are passed along with it.
+/// different SQLite connection, so the initial values are passed along with the request.
 /// </summary>
 /// <param name="database">The database.</param>
 internal sealed partial class ConnectionCounters(ISqlDatabase database)
 {
-    // Longer SQL texts consist of literal values and aren't searched.
+    // Longer SQL texts are assumed to consist of literal values, and aren't searched for calls.
     private const int TextMax = 1 << 20;
 
     private const string LastRowIdCall = "last_insert_rowid";
@@ -55,7 +55,7 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
             return [WithCounterParameters(statements[0]), .. statements.Skip(1)];
         }
 
-        // Substitute only up to the first write. For the statements after it, SQLite has the correct values.
+        // Substitute only up to the first write. For later statements, SQLite has the correct values.
         SqlStatement[] filled = [.. statements];
         for (int at = 0; at < filled.Length && (at == 0 || FirstWord.MayRead(statements[at - 1].Sql)); at++)
         {
@@ -81,44 +81,44 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
             string sql = statements[at].Sql;
             string word = FirstWord.Of(sql).ToString().ToUpperInvariant();
             bool isInsert = word is "INSERT" or "REPLACE";
-            string[] asked =
+            string[] called =
                 MayCall(sql) && word != "CREATE"
                     ? [.. Calls().Matches(sql).Select(static call => call.Groups["name"].Value.ToLowerInvariant())]
                     : [];
-            if (asked.Contains(TotalCall, StringComparer.Ordinal))
+            if (called.Contains(TotalCall, StringComparer.Ordinal))
             {
                 return new SqlFailure(
                     at,
                     Authorization,
-                    "total_changes() isn't known on this connection, because each request runs on another one of "
-                        + "SQLite's; add up what changes() says"
+                    "total_changes() is not supported, because each request may run on a different SQLite "
+                        + "connection; add up the results of changes() instead"
                 );
             }
 
-            if (_areLost && !hasInserted && asked.Length > 0)
+            if (_areLost && !hasInserted && called.Length > 0)
             {
                 return new SqlFailure(
                     at,
                     Authorization,
-                    $"{asked[0]}() isn't known any more: the node that had this connection can't be reached, or has "
-                        + "ended it; use the number that the write itself has answered"
+                    $"the value of {called[0]}() was lost: the node that held this connection is unreachable or has "
+                        + "closed it; use the value from the write's own result"
                 );
             }
 
             // A value substituted into the SQL text would wrongly stay the same for all rows.
-            bool isMoving = hasWritten ? !hasInserted : isInsert && SeveralRows().IsMatch(sql);
+            bool mayChange = hasWritten ? !hasInserted : isInsert && SeveralRows().IsMatch(sql);
             if (
                 !PassesAsParameters
                 && _lastRowId != 0
-                && isMoving
-                && asked.Contains(LastRowIdCall, StringComparer.Ordinal)
+                && mayChange
+                && called.Contains(LastRowIdCall, StringComparer.Ordinal)
             )
             {
                 return new SqlFailure(
                     at,
                     Authorization,
-                    "last_insert_rowid() isn't known here until all nodes run the new release; write the number that "
-                        + "the INSERT has returned"
+                    "last_insert_rowid() is not available in this statement until all nodes are upgraded; "
+                        + "pass the rowid that the INSERT returned instead"
                 );
             }
 
@@ -131,7 +131,7 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
 
     /// <summary>Updates the counters from a statement's result.</summary>
     /// <param name="result">The statement's result.</param>
-    /// <param name="sql">Its SQL text, as the client sent it.</param>
+    /// <param name="sql">The statement's original SQL text, before any substitution.</param>
     /// <returns>The result as SQLite would report it, with the connection's last rowid.</returns>
     internal SqlResult Record(SqlResult result, string sql)
     {
@@ -181,7 +181,7 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
             ],
         };
 
-    // Leave CREATE alone: a view or trigger must evaluate the call each time it is used.
+    // Leave CREATE alone: a view or trigger must evaluate the call on every use.
     private SqlStatement Fill(SqlStatement statement) =>
         !MayCall(statement.Sql) || FirstWord.Of(statement.Sql).Equals("CREATE", StringComparison.OrdinalIgnoreCase)
             ? statement
@@ -211,7 +211,7 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
         return new SqlRows(rows.Item, columns, values, rows.RowsAffected, rows.LastRowId);
     }
 
-    // Leading zeros distinguish the substituted value from what the client wrote.
+    // Leading zeros distinguish the substituted value from a literal that the client wrote.
     private string ValueOf(Match match)
     {
         long? value = match.Groups["name"].Length switch

@@ -20,10 +20,10 @@ internal readonly record struct ConnectionNumbers(long LastRowId, long Changes, 
     internal static ConnectionNumbers Lost => new(0, 0, AreLost: true);
 
     /// <summary>
-    /// Reads the counters from a Hrana baton. Returns null if it contains none or belongs to another user.
+    /// Reads the counters from a Hrana baton. Returns null if the baton contains none or belongs to another user.
     /// </summary>
     /// <param name="baton">The baton.</param>
-    /// <param name="user">The user who sent it.</param>
+    /// <param name="user">The user who sent the baton.</param>
     internal static ConnectionNumbers? Read(string baton, string user) =>
         baton.Split('.') switch
         {
@@ -47,8 +47,8 @@ internal readonly record struct ConnectionNumbers(long LastRowId, long Changes, 
             ? $"{Mark}.{MarkOf(user)}.{Unknown}"
             : string.Create(CultureInfo.InvariantCulture, $"{Mark}.{MarkOf(user)}.{LastRowId}.{Changes}");
 
-    // Not a security measure, since another user's baton is worthless. It detects an application that mixes up its
-    // connections.
+    // This hash of the user is not a security measure, since another user's baton grants nothing. It detects an
+    // application that mixes up connections.
     private static string MarkOf(string user) =>
         Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(user)).AsSpan(0, OwnerBytes));
 }

@@ -58,7 +58,7 @@ internal sealed partial class ConnectionPragmas
         : value.Length > 0 ? new SqlChange(0, 0, 0)
         : ValueOf(ForeignKeys);
 
-    /// <summary>Stores a pragma's new value or returns its current one.</summary>
+    /// <summary>Stores a pragma's new value or returns the current value.</summary>
     /// <param name="sql">The SQL text of one statement.</param>
     /// <param name="enforcesKeys">Whether the cluster enforces foreign keys.</param>
     /// <returns>The result that SQLite would return, or null if the database must run the statement.</returns>
@@ -77,7 +77,7 @@ internal sealed partial class ConnectionPragmas
         bool wanted = value.ToUpperInvariant() is not ("OFF" or "0" or "NO" or "FALSE");
         if (name == ForeignKeys && !enforcesKeys)
         {
-            // ORMs send ON when they connect, and give up if it fails. Reading the pragma still returns 0.
+            // ORMs send ON when they connect, and give up after an error. Reading the pragma still returns 0.
             return new SqlChange(0, 0, 0);
         }
 

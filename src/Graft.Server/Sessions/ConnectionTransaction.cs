@@ -4,8 +4,8 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// A connection's transaction, from <c>BEGIN</c> to its end. The database transaction is opened lazily, at the first
-/// statement.
+/// A connection's transaction, from <c>BEGIN</c> to commit or rollback. The database transaction is opened lazily, at
+/// the first statement.
 /// </summary>
 internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCounters counters) : IAsyncDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
 
     private const int AnswerBytesMax = 16 << 20;
 
-    // The savepoints of a transaction that was begun by SAVEPOINT. Releasing the first one commits it.
+    // The savepoints of a transaction that was begun by SAVEPOINT. Releasing the first one commits the transaction.
     private readonly List<string> _savepoints = [];
     private SqlTransactionOptions? _options;
     private IReadOnlyList<SqlStatement> _before = [];
@@ -31,7 +31,7 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
 
     /// <summary>Executes a transaction control statement.</summary>
     /// <param name="statement">The parsed statement.</param>
-    /// <param name="sql">Its SQL text.</param>
+    /// <param name="sql">The statement's SQL text.</param>
     /// <param name="options">The options for a new transaction.</param>
     /// <param name="before">Pragmas to apply at the start of a new transaction.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
@@ -128,9 +128,9 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
                 await open.ExecuteAsync(request with { AllOrNothing = true }, AnswerBytesMax, cancellation)
             );
         }
-        catch (TransactionRefusedException over)
+        catch (TransactionRefusedException exception)
         {
-            return Lose(over.Failure);
+            return Lose(exception.Failure);
         }
     }
 
@@ -141,28 +141,28 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
         [EnumeratorCancellation] CancellationToken cancellation
     )
     {
-        SqlAnswer? why = _lost is { } lost ? new SqlAnswer([lost], 0, null) : null;
-        SqlStream? answer = null;
-        if (why is null)
+        SqlAnswer? failure = _lost is { } lost ? new SqlAnswer([lost], 0, null) : null;
+        SqlStream? stream = null;
+        if (failure is null)
         {
             (SqlTransaction open, SqlRequest request) = await OpenAsync([statement], cancellation);
             try
             {
-                answer = await open.StreamAsync(request, cancellation);
+                stream = await open.StreamAsync(request, cancellation);
             }
-            catch (TransactionRefusedException over)
+            catch (TransactionRefusedException exception)
             {
-                why = Lose(over.Failure);
+                failure = Lose(exception.Failure);
             }
         }
 
-        if (answer is null)
+        if (stream is null)
         {
-            yield return why!;
+            yield return failure!;
             yield break;
         }
 
-        await foreach (SqlAnswer piece in answer.Pieces.WithCancellation(cancellation))
+        await foreach (SqlAnswer piece in stream.Pieces.WithCancellation(cancellation))
         {
             yield return await FollowAsync(piece);
         }
@@ -208,7 +208,7 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
             return Lose(refusal);
         }
 
-        if (answer.FirstFailure is { } told && _open is { IsOpen: false } && await WasRolledBackByAsync(told))
+        if (answer.FirstFailure is { } failure && _open is { IsOpen: false } && await WasRolledBackByAsync(failure))
         {
             Reset();
         }
@@ -232,31 +232,32 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
                 Item = 0,
             };
 
-    private SqlAnswer Lose(SqlFailure why)
+    private SqlAnswer Lose(SqlFailure failure)
     {
-        why = FailureOf(why);
-        _lost = why with
+        failure = FailureOf(failure);
+        _lost = failure with
         {
-            Message = $"the transaction was rolled back; end it by ROLLBACK, and run it again ({why.Message})",
+            Message = $"the transaction was rolled back; send ROLLBACK, then retry the transaction ({failure.Message})",
         };
-        return new SqlAnswer([why], 0, null);
+        return new SqlAnswer([failure], 0, null);
     }
 
     private void Begin(SqlTransactionOptions options, IReadOnlyList<SqlStatement> before) =>
         (_options, _before) = (options, before);
 
-    // A statement can roll the transaction back, as with ON CONFLICT ROLLBACK, and its error then informs the client.
-    // But if the transaction timed out at the same moment, the next statement must report that.
-    private async ValueTask<bool> WasRolledBackByAsync(SqlFailure told)
+    // A statement can roll the transaction back, as with ON CONFLICT ROLLBACK, and the client learns that from the
+    // statement's error. But if the transaction timed out at the same moment, the next statement must report the
+    // timeout.
+    private async ValueTask<bool> WasRolledBackByAsync(SqlFailure failure)
     {
         try
         {
             await _open!.ExecuteAsync(new SqlRequest([new SqlStatement("SELECT 1")]));
             return false;
         }
-        catch (TransactionRefusedException over)
+        catch (TransactionRefusedException exception)
         {
-            return over.Failure.Message == told.Message;
+            return exception.Failure.Message == failure.Message;
         }
     }
 
@@ -285,7 +286,7 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
             Reset();
             return Done;
         }
-        catch (TransactionRefusedException refused)
+        catch (TransactionRefusedException exception)
         {
             // As in SQLite, a foreign key violation leaves the transaction open.
             if (!open!.IsOpen)
@@ -293,7 +294,7 @@ internal sealed class ConnectionTransaction(ISqlDatabase database, ConnectionCou
                 Reset();
             }
 
-            return FailureOf(refused.Failure);
+            return FailureOf(exception.Failure);
         }
         catch
         {

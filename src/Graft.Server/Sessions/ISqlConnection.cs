@@ -37,7 +37,7 @@ internal interface ISqlConnection : IAsyncDisposable
     /// <exception cref="InvalidOperationException">A transaction is open.</exception>
     ValueTask<SqlAnswer> ExecuteAsOneAsync(IReadOnlyList<SqlStatement> statements, CancellationToken cancellation);
 
-    /// <summary>Runs one statement and streams a result of any size without holding all of it in memory.</summary>
+    /// <summary>Runs one statement and streams a result of any size without buffering the whole result.</summary>
     /// <param name="statement">Any statement that <see cref="ExecuteAsync"/> accepts.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>

@@ -5,10 +5,10 @@ namespace Graft.Server;
 /// <summary>
 /// A connection's lease on the shared memory budget, held for query results until they are written into a response.
 /// </summary>
-/// <param name="answers">The memory budget.</param>
+/// <param name="budget">The memory budget.</param>
 /// <param name="owner">The client whose share is charged.</param>
 /// <param name="timeout">How long a query waits for memory.</param>
-internal sealed class ResponseMemoryLease(MemoryBudget answers, string owner, TimeSpan timeout)
+internal sealed class ResponseMemoryLease(MemoryBudget budget, string owner, TimeSpan timeout)
 {
     // SQLITE_TOOBIG, also used for a result that exceeds its size limit.
     private const int TooBig = 18;
@@ -21,30 +21,37 @@ internal sealed class ResponseMemoryLease(MemoryBudget answers, string owner, Ti
 
     /// <summary>
     /// Runs a linearizable query. Memory is reserved when the query starts, not while waiting for a quorum. Without a
-    /// reservation the query is limited to a small result. If it exceeds that, it waits for memory and runs again.
+    /// reservation the query is limited to a small result. A query that exceeds this limit waits for memory and runs
+    /// again.
     /// </summary>
     /// <exception cref="RequestRefusedException">
     /// No memory became available in time. The query had no effect.
     /// </exception>
     internal async ValueTask<SqlRead> ReadAsync(ISqlDatabase database, SqlQuery query, CancellationToken cancellation)
     {
-        int most = query.AnswerBytesMax;
-        bool hasRoom = false;
-        SqlRead read = await database.QueryAsync(query, TakeRoom, ReadConsistency.Linearizable, timeout, cancellation);
-        if (hasRoom || read.Answer.Refusal?.Code != TooBig)
+        int maxBytes = query.AnswerBytesMax;
+        bool isReserved = false;
+        SqlRead read = await database.QueryAsync(
+            query,
+            ReserveOrLimit,
+            ReadConsistency.Linearizable,
+            timeout,
+            cancellation
+        );
+        if (isReserved || read.Answer.Refusal?.Code != TooBig)
         {
             return read;
         }
 
-        await WaitAsync(ReservationFor(most), cancellation);
+        await WaitAsync(ReservationFor(maxBytes), cancellation);
 
         // A local read is enough: the read barrier has passed, and this node's state only moves forward.
-        return await database.QueryAsync(query, () => most, ReadConsistency.Local, timeout, cancellation);
+        return await database.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
 
-        int TakeRoom()
+        int ReserveOrLimit()
         {
-            hasRoom = TryReserve(ReservationFor(most));
-            return hasRoom ? most : Math.Min(ShortBytes, most);
+            isReserved = TryReserve(ReservationFor(maxBytes));
+            return isReserved ? maxBytes : Math.Min(ShortBytes, maxBytes);
         }
     }
 
@@ -55,7 +62,7 @@ internal sealed class ResponseMemoryLease(MemoryBudget answers, string owner, Ti
     {
         lock (_gate)
         {
-            answers.Release(owner, _held);
+            budget.Release(owner, _held);
             _held = 0;
         }
     }
@@ -64,7 +71,7 @@ internal sealed class ResponseMemoryLease(MemoryBudget answers, string owner, Ti
     {
         lock (_gate)
         {
-            bool isTaken = answers.TryReserve(owner, bytes);
+            bool isTaken = budget.TryReserve(owner, bytes);
             _held += isTaken ? bytes : 0;
             return isTaken;
         }
@@ -72,15 +79,15 @@ internal sealed class ResponseMemoryLease(MemoryBudget answers, string owner, Ti
 
     private async ValueTask WaitAsync(long bytes, CancellationToken cancellation)
     {
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        late.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         try
         {
-            await answers.ReserveAsync(owner, bytes, late.Token);
+            await budget.ReserveAsync(owner, bytes, deadline.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new RequestRefusedException(503, "too many bytes of answers are under way; try again");
+            throw new RequestRefusedException(503, "responses in progress are using too much memory; retry later");
         }
 
         lock (_gate)
@@ -90,5 +97,5 @@ internal sealed class ResponseMemoryLease(MemoryBudget answers, string owner, Ti
     }
 
     // Twice the size: once as rows and once as rendered text.
-    private long ReservationFor(int bytesMax) => Math.Min(2L * bytesMax, answers.PerOwnerMax);
+    private long ReservationFor(int bytesMax) => Math.Min(2L * bytesMax, budget.PerOwnerMax);
 }

@@ -51,7 +51,7 @@ internal sealed class SingleStatements(
 
     /// <summary>Runs one statement and streams its rows in chunks as SQLite produces them.</summary>
     /// <param name="statement">The statement.</param>
-    /// <param name="pragmas">The pragmas to apply if it writes.</param>
+    /// <param name="pragmas">The pragmas to apply if the statement writes.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     internal async IAsyncEnumerable<SqlAnswer> StreamAsync(
         SqlStatement statement,
@@ -60,9 +60,9 @@ internal sealed class SingleStatements(
     )
     {
         bool isRead = FirstWord.MayRead(statement.Sql);
-        if (isRead && Authorize(RequiredPermission.Reading) is { } lacking)
+        if (isRead && Authorize(RequiredPermission.Reading) is { } denied)
         {
-            yield return lacking;
+            yield return denied;
             yield break;
         }
 
@@ -102,14 +102,14 @@ internal sealed class SingleStatements(
 
     private async ValueTask<SqlAnswer> ReadAsync(IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
     {
-        if (Authorize(RequiredPermission.Reading) is { } lacking)
+        if (Authorize(RequiredPermission.Reading) is { } denied)
         {
-            return lacking;
+            return denied;
         }
 
         SqlQuery query = QueryOf(statements);
-        SqlRead read = Room is { } room
-            ? await room.ReadAsync(database, query, cancellation)
+        SqlRead read = Room is { } lease
+            ? await lease.ReadAsync(database, query, cancellation)
             : await database.QueryAsync(
                 query,
                 () => query.AnswerBytesMax,
@@ -127,9 +127,9 @@ internal sealed class SingleStatements(
         CancellationToken cancellation
     )
     {
-        if (Authorize(RequiredPermission.Writing) is { } lacking)
+        if (Authorize(RequiredPermission.Writing) is { } denied)
         {
-            return lacking;
+            return denied;
         }
 
         // VACUUM is handled as a special command only if it is alone in the request.

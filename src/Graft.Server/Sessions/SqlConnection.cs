@@ -17,7 +17,9 @@ internal sealed class SqlConnection : ISqlConnection
     /// <summary>Opens a connection.</summary>
     /// <param name="database">The database.</param>
     /// <param name="caller">The user whose permissions apply.</param>
-    /// <param name="asker">The user and address, by which the node shares its resources fairly.</param>
+    /// <param name="asker">
+    /// The client's user name and address. The node shares its resources fairly among these.
+    /// </param>
     internal SqlConnection(ISqlDatabase database, Caller caller, (string User, string Address) asker)
     {
         (_database, _caller, _asker) = (database, caller, asker);
@@ -76,7 +78,7 @@ internal sealed class SqlConnection : ISqlConnection
         ArgumentNullException.ThrowIfNull(statements);
         if (!IsAutocommit)
         {
-            throw new InvalidOperationException("A transaction is open.");
+            throw new InvalidOperationException("Can't run an atomic batch while a transaction is open.");
         }
 
         return statements.Count == 0
@@ -124,18 +126,23 @@ internal sealed class SqlConnection : ISqlConnection
 
     public void ResumeFrom(ConnectionNumbers numbers) => _counters.Numbers = numbers;
 
-    private static bool IsApart(SqlStatement statement) =>
+    private static bool MustRunAlone(SqlStatement statement) =>
         FirstWord.Of(statement.Sql).Equals("PRAGMA", StringComparison.OrdinalIgnoreCase)
         || TransactionStatement.Read(statement.Sql) is not null;
 
-    // Counts the statements to send together. In a transaction, all available ones, which saves a round trip for each.
-    // Outside one, only those that must take effect together.
+    // Counts the statements to send in one request. Inside a transaction, that is every statement up to the next pragma
+    // or transaction control statement, which saves round trips. Outside a transaction, only statements that must take
+    // effect together are joined.
     private int CountJoined(ReadOnlySpan<(int Item, SqlStatement Statement)> statements)
     {
         int count = 1;
-        if (statements.Length > 1 && (!IsAutocommit || _pragmas.JoinsStatements) && !IsApart(statements[0].Statement))
+        if (
+            statements.Length > 1
+            && (!IsAutocommit || _pragmas.JoinsStatements)
+            && !MustRunAlone(statements[0].Statement)
+        )
         {
-            while (count < statements.Length && !IsApart(statements[count].Statement))
+            while (count < statements.Length && !MustRunAlone(statements[count].Statement))
             {
                 count++;
             }

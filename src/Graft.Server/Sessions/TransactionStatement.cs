@@ -7,7 +7,7 @@ namespace Graft.Server;
 /// </summary>
 /// <param name="Step">The operation.</param>
 /// <param name="Name">The savepoint's name, or the offending word of a malformed statement. Otherwise empty.</param>
-/// <param name="IsReadOnly">Whether it begins a read-only transaction, a libSQL extension to SQLite.</param>
+/// <param name="IsReadOnly">Whether the statement begins a read-only transaction, a libSQL extension to SQLite.</param>
 internal readonly partial record struct TransactionStatement(TransactionStep Step, string Name, bool IsReadOnly)
 {
     /// <summary>Parses a statement.</summary>

@@ -82,8 +82,8 @@ public sealed class ServerOptions
     public bool WaitsForCluster { get; set; }
 
     /// <summary>
-    /// Called with a member's address before a node with <see cref="WaitsForCluster"/> joins. If it throws, startup
-    /// fails and nothing has been written.
+    /// Called with a member's address before a node with <see cref="WaitsForCluster"/> joins. If the callback throws,
+    /// startup fails and nothing has been written.
     /// </summary>
     public Func<NodeAddress, CancellationToken, Task>? BeforeJoin { get; set; }
 
@@ -254,8 +254,8 @@ public sealed class ServerOptions
     }
 
     /// <summary>
-    /// The time zone that SQL uses for local time in a new cluster, or null for UTC. A cluster that already has a time
-    /// zone keeps it. Use <see cref="SqliteDatabase.SetTimeZoneAsync"/> to change it.
+    /// The time zone that SQL uses for local time in a new cluster, or null for UTC. Ignored if the cluster already has
+    /// a time zone. Use <see cref="SqliteDatabase.SetTimeZoneAsync"/> to change it.
     /// </summary>
     public SqlTimeZone? TimeZone { get; set; }
 
@@ -326,7 +326,7 @@ public sealed class ServerOptions
             Library = SqliteLibrary,
             TimeZone = TimeZone,
         };
-        return _foreignKeys is { } told ? options with { ForeignKeys = told } : options;
+        return _foreignKeys is { } foreignKeys ? options with { ForeignKeys = foreignKeys } : options;
     }
 
     /// <exception cref="ArgumentException">
@@ -334,7 +334,7 @@ public sealed class ServerOptions
     /// </exception>
     internal void Validate(bool hasDisk)
     {
-        List<string> wrong = [];
+        List<string> errors = [];
         NodeOptions node = _node.Copy();
         if (WaitsForCluster)
         {
@@ -348,56 +348,59 @@ public sealed class ServerOptions
         }
         catch (ArgumentException invalid)
         {
-            wrong.Add(invalid.Message);
+            errors.Add(invalid.Message);
         }
 
         Require(
             Listen.IsLoopback || SecretFile is not null || AllowAnonymousBeyondLoopback,
-            $"Listen ({Listen}) is reached from other machines, and whoever reaches it may do anything. Set SecretFile, so that everybody has to log in; or listen on 127.0.0.1; or set AllowAnonymousBeyondLoopback if that network is trusted."
+            $"Listen ({Listen}) is reachable from other machines, but authentication is off, so any client would "
+                + "have full access. Set SecretFile to require authentication, listen on 127.0.0.1, or set "
+                + "AllowAnonymousBeyondLoopback if the network is trusted."
         );
         Require(
             Tls is not { AllowsPlain: true, RequiresClientCertificate: true },
-            "Tls: AllowsPlain and RequiresClientCertificate exclude each other. Who connects without TLS shows no certificate."
+            "Tls: AllowsPlain and RequiresClientCertificate can't both be set, because a client that connects "
+                + "without TLS presents no certificate."
         );
-        Require(RequestBytesMax > 0, $"RequestBytesMax ({RequestBytesMax}) must be above zero.");
-        Require(LoadBytesMax > 0, $"LoadBytesMax ({LoadBytesMax}) must be above zero.");
+        Require(RequestBytesMax > 0, $"RequestBytesMax ({RequestBytesMax}) must be positive.");
+        Require(LoadBytesMax > 0, $"LoadBytesMax ({LoadBytesMax}) must be positive.");
         Require(
             RequestsBytesMax >= RequestBytesMax,
             $"RequestsBytesMax ({RequestsBytesMax}) must be at least RequestBytesMax ({RequestBytesMax})."
         );
-        Require(HttpConnectionsMax > 0, $"HttpConnectionsMax ({HttpConnectionsMax}) must be above zero.");
-        Require(QueueRequestsMax > 0, $"QueueRequestsMax ({QueueRequestsMax}) must be above zero.");
-        Require(DrainTimeout >= TimeSpan.Zero, $"DrainTimeout ({DrainTimeout}) must not be below zero.");
-        Require(StopDelay >= TimeSpan.Zero, $"StopDelay ({StopDelay}) must not be below zero.");
+        Require(HttpConnectionsMax > 0, $"HttpConnectionsMax ({HttpConnectionsMax}) must be positive.");
+        Require(QueueRequestsMax > 0, $"QueueRequestsMax ({QueueRequestsMax}) must be positive.");
+        Require(DrainTimeout >= TimeSpan.Zero, $"DrainTimeout ({DrainTimeout}) must not be negative.");
+        Require(StopDelay >= TimeSpan.Zero, $"StopDelay ({StopDelay}) must not be negative.");
         Require(
             OtlpCollector is null or { IsAbsoluteUri: true, Scheme: "http" or "https" },
-            $"OtlpCollector ({OtlpCollector}) must be an address such as http://localhost:4318."
+            $"OtlpCollector ({OtlpCollector}) must be an HTTP or HTTPS URL, such as http://localhost:4318."
         );
         Require(
             OtlpInterval >= TimeSpan.FromSeconds(1) && OtlpInterval <= TimeSpan.FromHours(1),
-            $"OtlpInterval ({OtlpInterval}) must be a second to an hour."
+            $"OtlpInterval ({OtlpInterval}) must be between one second and one hour."
         );
         Require(OtlpCollector is null || OtlpExport.FindError() is null, OtlpExport.FindError() ?? "");
         Require(
             ArchiveRetention >= TimeSpan.FromDays(1),
-            $"ArchiveRetention ({ArchiveRetention}) must be a day at least."
+            $"ArchiveRetention ({ArchiveRetention}) must be at least one day."
         );
         string? archiveFault = ArchiveSettings.FindFault();
         Require(archiveFault is null, archiveFault ?? "");
         Require(
             Archive is null || StateMachine is null,
-            "Archive and StateMachine exclude each other: what is archived is restored as an SQLite database."
+            "Archive and StateMachine can't both be set, because an archive can only be restored as a SQLite database."
         );
-        if (wrong.Count > 0)
+        if (errors.Count > 0)
         {
-            throw new ArgumentException(string.Join(" ", wrong), paramName: null);
+            throw new ArgumentException(string.Join(" ", errors), paramName: null);
         }
 
         void Require(bool holds, string rule)
         {
             if (!holds)
             {
-                wrong.Add(rule);
+                errors.Add(rule);
             }
         }
     }

@@ -2,8 +2,8 @@ namespace Graft.Server;
 
 /// <summary>Logs once when exports to a collector start failing, and once when they recover.</summary>
 /// <param name="collector">The collector's address.</param>
-/// <param name="tell">Receives the log messages.</param>
-internal sealed class CollectorWatch(Uri collector, Action<string> tell)
+/// <param name="log">Receives the log messages.</param>
+internal sealed class CollectorWatch(Uri collector, Action<string> log)
 {
     // Strip the user info, which may contain a password.
     private readonly string _name = collector.GetComponents(
@@ -15,18 +15,19 @@ internal sealed class CollectorWatch(Uri collector, Action<string> tell)
     /// <summary>Creates an HTTP handler that sends the exports and monitors their results.</summary>
     internal HttpMessageHandler NewHandler() => new Handler(this);
 
-    private void Record(string? trouble)
+    private void Record(string? error)
     {
-        bool wasFailing = Interlocked.Exchange(ref _isFailing, trouble is null ? 0 : 1) == 1;
-        if (trouble is not null && !wasFailing)
+        bool wasFailing = Interlocked.Exchange(ref _isFailing, error is null ? 0 : 1) == 1;
+        if (error is not null && !wasFailing)
         {
-            tell(
-                $"The collector {_name} doesn't take measurements and traces: {trouble.TrimEnd('.')}. They are dropped until it does; this is said once."
+            log(
+                $"Can't export metrics and traces to the collector {_name}: {error.TrimEnd('.')}. "
+                    + "They are dropped until the collector recovers. Further failures are not logged until then."
             );
         }
-        else if (trouble is null && wasFailing)
+        else if (error is null && wasFailing)
         {
-            tell($"The collector {_name} takes measurements and traces again.");
+            log($"Resumed exporting metrics and traces to the collector {_name}.");
         }
     }
 
@@ -36,11 +37,11 @@ internal sealed class CollectorWatch(Uri collector, Action<string> tell)
         {
             try
             {
-                return Look(base.Send(request, cancellationToken));
+                return RecordStatus(base.Send(request, cancellationToken));
             }
             catch (Exception failed) when (failed is HttpRequestException or OperationCanceledException)
             {
-                watch.Record(failed is HttpRequestException ? failed.Message : "it doesn't answer in time");
+                watch.Record(failed is HttpRequestException ? failed.Message : "the request timed out");
                 throw;
             }
         }
@@ -52,19 +53,19 @@ internal sealed class CollectorWatch(Uri collector, Action<string> tell)
         {
             try
             {
-                return Look(await base.SendAsync(request, cancellationToken));
+                return RecordStatus(await base.SendAsync(request, cancellationToken));
             }
             catch (Exception failed) when (failed is HttpRequestException or OperationCanceledException)
             {
-                watch.Record(failed is HttpRequestException ? failed.Message : "it doesn't answer in time");
+                watch.Record(failed is HttpRequestException ? failed.Message : "the request timed out");
                 throw;
             }
         }
 
-        private HttpResponseMessage Look(HttpResponseMessage answer)
+        private HttpResponseMessage RecordStatus(HttpResponseMessage response)
         {
-            watch.Record(answer.IsSuccessStatusCode ? null : $"it answers {(int)answer.StatusCode}");
-            return answer;
+            watch.Record(response.IsSuccessStatusCode ? null : $"HTTP status {(int)response.StatusCode}");
+            return response;
         }
     }
 }

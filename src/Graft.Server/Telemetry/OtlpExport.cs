@@ -11,9 +11,9 @@ namespace Graft.Server;
 /// Exports metrics and traces to a collector by OTLP over HTTP. They are listed in docs/reference/metrics.md.
 /// </summary>
 /// <remarks>
-/// Telemetry is per process: with several nodes in one process, each exporter sends that of all nodes, distinguished by
-/// the <c>graft.node</c> tag. As in any other application, OpenTelemetry's environment variables take precedence over
-/// the settings here (see "Environment Variable Specification" in its specification).
+/// Telemetry is per process: with several nodes in one process, each exporter sends the data of all nodes,
+/// distinguished by the <c>graft.node</c> tag. As in any other application, OpenTelemetry's environment variables take
+/// precedence over the settings here (see "Environment Variable Specification" in the OpenTelemetry specification).
 /// </remarks>
 internal sealed class OtlpExport
 {
@@ -31,7 +31,7 @@ internal sealed class OtlpExport
     private readonly MeterProvider _meters;
     private readonly TracerProvider _traces;
     private Task _ending = Task.CompletedTask;
-    private Task _late = Task.CompletedTask;
+    private Task _sendDeadline = Task.CompletedTask;
 
     /// <param name="collector">The collector's base URL, such as <c>http://localhost:4318</c>.</param>
     /// <param name="interval">
@@ -39,11 +39,11 @@ internal sealed class OtlpExport
     /// </param>
     /// <param name="node">The exporting node.</param>
     /// <param name="time">The clock for shutdown timeouts.</param>
-    /// <param name="tell">Receives a log message when the collector is unreachable.</param>
-    internal OtlpExport(Uri collector, TimeSpan? interval, NodeId node, TimeProvider time, Action<string> tell)
+    /// <param name="log">Receives a log message when the collector is unreachable.</param>
+    internal OtlpExport(Uri collector, TimeSpan? interval, NodeId node, TimeProvider time, Action<string> log)
     {
         _time = time;
-        var watch = new CollectorWatch(collector, tell);
+        var watch = new CollectorWatch(collector, log);
         _meters = Sdk.CreateMeterProviderBuilder()
             .ConfigureResource(Describe)
             .AddMeter(Name)
@@ -94,7 +94,8 @@ internal sealed class OtlpExport
         && protocol is not ("grpc" or "http/protobuf")
             ? $"{Protocol} ('{protocol}') must be http/protobuf or grpc."
         : HasNoAddress("metrics") || HasNoAddress("traces")
-            ? $"{EndpointOf("metrics")} and {EndpointOf("traces")} must be addresses such as http://localhost:4318/v1/metrics."
+            ? $"{EndpointOf("metrics")} and {EndpointOf("traces")} must be HTTP or HTTPS URLs, such as "
+                + "http://localhost:4318/v1/metrics."
         : null;
 
     private static string EndpointOf(string signal) => $"OTEL_EXPORTER_OTLP_{signal.ToUpperInvariant()}_ENDPOINT";
@@ -115,14 +116,14 @@ internal sealed class OtlpExport
             Task.Run(_meters.Dispose, CancellationToken.None),
             Task.Run(_traces.Dispose, CancellationToken.None)
         );
-        _late = Task.Delay(SendTimeout, _time, CancellationToken.None);
+        _sendDeadline = Task.Delay(SendTimeout, _time, CancellationToken.None);
         await Task.WhenAny(_ending, Task.Delay(CollectTimeout, _time, CancellationToken.None));
     }
 
     /// <summary>Waits for the final export, for at most one second after <see cref="BeginEndAsync"/>.</summary>
     internal async Task EndAsync()
     {
-        if (await Task.WhenAny(_ending, _late) == _ending)
+        if (await Task.WhenAny(_ending, _sendDeadline) == _ending)
         {
             await _ending;
         }

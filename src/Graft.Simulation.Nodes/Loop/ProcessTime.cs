@@ -1,7 +1,7 @@
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// A process's clocks: a monotonic clock with its own origin, and a wall clock that can be wrong and can jump.
+/// A process's clocks: a monotonic clock with an arbitrary origin, and a wall clock that can be wrong and can jump.
 /// </summary>
 /// <param name="loop">The world's event loop.</param>
 /// <param name="process">The process in whose turns the timers fire.</param>

@@ -2,7 +2,9 @@ using Graft.Network;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>A simulated process, which can be paused, slowed or killed between any two turns.</summary>
+/// <summary>
+/// A simulated process, which can be paused, slowed or killed between any two turns (callbacks run by the event loop).
+/// </summary>
 /// <remarks>Continuations in a dead process never run, as if its threads had been killed.</remarks>
 internal class SimulatedProcess : SimulatedThreads
 {
@@ -105,7 +107,9 @@ internal class SimulatedProcess : SimulatedThreads
         Time.CreateOwnTimer(callback, state);
 
     public override void Send(SendOrPostCallback d, object? state) =>
-        throw new NotSupportedException("Nothing may wait for the loop.");
+        throw new NotSupportedException(
+            "A synchronous Send is not supported, because it would block the simulation's event loop."
+        );
 
     public override SynchronizationContext CreateCopy() => this;
 

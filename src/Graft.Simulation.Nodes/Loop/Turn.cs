@@ -3,7 +3,7 @@ namespace Graft.Simulation.Nodes;
 /// <summary>A callback that is ready to run.</summary>
 internal readonly record struct Turn(SimulatedProcess Process, SendOrPostCallback Callback, object? State)
 {
-    /// <summary>The name of the method that this turn continues, as far as the runtime reveals it.</summary>
+    /// <summary>The name of the method that this turn continues, as far as reflection can determine.</summary>
     internal string What
     {
         get

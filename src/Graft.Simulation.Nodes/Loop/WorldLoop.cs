@@ -13,7 +13,8 @@ namespace Graft.Simulation.Nodes;
 /// </remarks>
 internal sealed class WorldLoop
 {
-    // A hundred times what the busiest seeds need.
+    // The limit on turns per simulated second, which detects livelocks. A hundred times more than the busiest seeds
+    // need.
     private const int TurnsMax = 1_000_000;
     private const int TurnsNamed = 1000;
 
@@ -37,8 +38,8 @@ internal sealed class WorldLoop
     }
 
     /// <summary>
-    /// The process for everything other than nodes and clients: the network, faults and checks. It is never paused or
-    /// killed.
+    /// The process for everything other than nodes and clients: the network, faults and checks. This process is never
+    /// paused or killed.
     /// </summary>
     internal SimulatedProcess Root { get; }
 
@@ -66,19 +67,20 @@ internal sealed class WorldLoop
     internal Action<SimulatedProcess>? TurnEnded { get; set; }
 
     /// <summary>
-    /// Registers a periodic observer. It is not a turn and consumes no randomness, so it doesn't affect the run.
+    /// Registers a periodic observer. A call is not a turn and consumes no randomness, so observing doesn't affect the
+    /// run.
     /// </summary>
     /// <param name="interval">The simulated time between calls.</param>
-    /// <param name="look">The observer. It may fail the run, but must change nothing else.</param>
-    internal void Observe(TimeSpan interval, Action look) =>
-        (_observeInterval, _observer, _observeAt) = (interval.Ticks, look, _now + interval.Ticks);
+    /// <param name="observer">The observer, which may fail the run but must change nothing else.</param>
+    internal void Observe(TimeSpan interval, Action observer) =>
+        (_observeInterval, _observer, _observeAt) = (interval.Ticks, observer, _now + interval.Ticks);
 
     /// <summary>Fails the run. Only the first failure is kept.</summary>
-    internal void Fail(string what, string? where = null)
+    internal void Fail(string message, string? where = null)
     {
         if (Failure is null)
         {
-            (Failure, Where) = (what, where ?? Environment.StackTrace);
+            (Failure, Where) = (message, where ?? Environment.StackTrace);
         }
     }
 
@@ -89,7 +91,7 @@ internal sealed class WorldLoop
     {
         if (Environment.CurrentManagedThreadId != _thread)
         {
-            Fail("A continuation came from another thread.");
+            Fail("A continuation was posted from a thread outside the simulation.");
         }
 
         var turn = new Turn(process, callback, state);
@@ -127,11 +129,11 @@ internal sealed class WorldLoop
                 }
                 else if (!AdvanceTime())
                 {
-                    Fail("The world waits, and nothing is left that could happen.");
+                    Fail("The simulation is deadlocked: the run hasn't finished, but no work or timer is pending.");
                 }
                 else if (Elapsed > limit)
                 {
-                    Fail($"The run isn't over after {Elapsed}.");
+                    Fail($"The run didn't finish within {Elapsed} of simulated time.");
                 }
                 else if (_now >= _observeAt)
                 {
@@ -146,7 +148,9 @@ internal sealed class WorldLoop
         }
     }
 
-    /// <summary>Schedules a turn. It is held if its process is paused, and dropped if the process is dead.</summary>
+    /// <summary>
+    /// Schedules a turn. The turn is held if the process is paused, and dropped if the process is dead.
+    /// </summary>
     internal void Ready(Turn turn)
     {
         switch (turn.Process.State)
@@ -228,7 +232,8 @@ internal sealed class WorldLoop
                     .Select(static each => $"{each.Key} ({each.Value})")
             );
             Fail(
-                $"not so: nobody is busy without end: {TurnsMax} turns within a second, the last {TurnsNamed} by {most}"
+                $"not so: no process livelocks: {TurnsMax} turns ran within one simulated second, the last "
+                    + $"{TurnsNamed} mostly in {most}"
             );
         }
     }

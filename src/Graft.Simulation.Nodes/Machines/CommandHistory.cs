@@ -6,8 +6,8 @@ namespace Graft.Simulation.Nodes;
 
 /// <summary>Checks the commands that nodes applied against the results that callers received.</summary>
 /// <remarks>
-/// The state is an append-only list, so both a state and a caller's knowledge are just a length. Every read and write
-/// must be ordered after everything that was known when it began.
+/// The state is an append-only list, so a length describes both a state and the prefix that callers have observed.
+/// Every read and write must be ordered after everything that any caller had observed when the call began.
 /// </remarks>
 internal sealed class CommandHistory(WorldLoop loop)
 {
@@ -51,9 +51,9 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// <summary>Records that a command was submitted.</summary>
     internal void RecordSubmitted(string command) => _submitted.Add(command);
 
-    /// <summary>Records and checks that a node applied a command as the next in its list.</summary>
+    /// <summary>Records and checks that a node appended a command to its list.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="length">The length of its list before the command.</param>
+    /// <param name="length">The length of the node's list before the command.</param>
     /// <param name="command">The command.</param>
     /// <param name="at">The command's log position, as given to the state machine.</param>
     internal void Apply(string node, int length, string command, in AppliedAt at)
@@ -67,35 +67,40 @@ internal sealed class CommandHistory(WorldLoop loop)
         {
             Require(
                 _applied[length] == (at.Index.Value, command, at.Time, at.Seed),
-                $"all nodes apply the same: {node} has {at} {command} at {length}, and {_applied[length]} was applied there"
+                $"all nodes apply the same commands: {node} applies {at} {command} at position {length}, but "
+                    + $"{_applied[length]} was applied there"
             );
             return;
         }
 
         Require(
             length == _applied.Count,
-            $"no node leaves a command out: {node} is at {length}, the world at {_applied.Count}"
+            $"no node skips a command: {node} is at position {length}, but the history has {_applied.Count} commands"
         );
         Require(
             _applied.Count == 0 || _applied[^1].Index < at.Index.Value,
-            $"indexes grow: {node} applies {at} {command} behind {(_applied.Count == 0 ? default : _applied[^1])}"
+            $"log indexes increase: {node} applies {at} {command} after "
+                + $"{(_applied.Count == 0 ? default : _applied[^1])}"
         );
         Require(
             _applied.Count == 0 || _applied[^1].Time <= at.Time,
-            $"time never goes back: {node} applies {at} {command} behind {(_applied.Count == 0 ? default : _applied[^1])}"
+            $"command timestamps never decrease: {node} applies {at} {command} after "
+                + $"{(_applied.Count == 0 ? default : _applied[^1])}"
         );
         Require(
             at.Time <= ProcessTime.Epoch + loop.Elapsed + loop.WallErrorMax + ClockTolerance,
-            $"no time is later than every clock: {node} applies {at} {command} {loop.Elapsed} after the beginning"
+            $"no command timestamp is ahead of every clock: {node} applies {at} {command} {loop.Elapsed} after the "
+                + "start of the run"
         );
-        Require(_submitted.Contains(command), $"only what somebody asked for is applied: {node} applies {command}");
+        Require(_submitted.Contains(command), $"only submitted commands are applied: {node} applies {command}");
         Require(
             _positions.TryAdd(command, length),
-            $"a write takes effect once: {node} applies {command} at {length} ({at}), and it was applied at {PositionOf(command)}"
+            $"a write is applied at most once: {node} applies {command} at position {length} ({at}), but it was "
+                + $"already applied at position {PositionOf(command)}"
         );
         Require(
             !_rejected.Contains(command),
-            $"what was rejected never takes effect: {node} applies {command} at {length} ({at})"
+            $"a rejected write is never applied later: {node} applies {command} at position {length} ({at})"
         );
         _applied.Add((at.Index.Value, command, at.Time, at.Seed));
         unchecked
@@ -110,66 +115,72 @@ internal sealed class CommandHistory(WorldLoop loop)
         }
     }
 
-    /// <summary>Records and checks that a write was acknowledged to its caller.</summary>
+    /// <summary>Records and checks that a write was acknowledged to the caller.</summary>
     /// <param name="command">The write.</param>
     /// <param name="index">The log index that the caller received.</param>
-    /// <param name="answer">
+    /// <param name="response">
     /// The state machine's response, which contains the list length after the write, or null if the caller received
     /// none.
     /// </param>
     /// <param name="floor">The known length when the call began.</param>
-    internal void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? answer, int floor)
+    internal void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? response, int floor)
     {
         Require(
-            _positions.TryGetValue(command, out int place),
-            $"what is acknowledged was applied: {command} at {index}"
+            _positions.TryGetValue(command, out int position),
+            $"an acknowledged write was applied: {command} was acknowledged at {index}"
         );
         Require(
-            _applied[place].Index == index.Value,
-            $"a write is where its caller was told: {command} is at {_applied[place].Index}, and was said to be at {index}"
+            _applied[position].Index == index.Value,
+            $"a write is acknowledged with the correct log index: {command} is at {_applied[position].Index}, but "
+                + $"the caller received {index}"
         );
-        string expected = ListMachine.Answer(place + 1, command);
-        string came = answer is { } told ? Encoding.UTF8.GetString(told.Span) : expected;
+        string expected = ListMachine.Answer(position + 1, command);
+        string actual = response is { } received ? Encoding.UTF8.GetString(received.Span) : expected;
         Require(
-            came == expected,
-            $"a write is answered by its own application: {command} got '{came}', and '{expected}' was answered"
+            actual == expected,
+            $"a caller receives the result of its own write: {command} returned '{actual}', expected '{expected}'"
         );
         Require(
-            place >= floor,
-            $"a write comes behind all that was known when it began: {command} is at {place}, and {floor} commands were known"
+            position >= floor,
+            $"a write is ordered after all previously observed commands: {command} is at position {position}, but "
+                + $"{floor} commands had been observed when the call began"
         );
         Acknowledged++;
-        Know(place + 1);
+        Know(position + 1);
     }
 
     /// <summary>
     /// Records and checks that a write was rejected, meaning that it has not taken effect and never will.
     /// </summary>
-    internal void Reject(string command, string why)
+    internal void Reject(string command, string reason)
     {
         Require(
             !_positions.ContainsKey(command),
-            $"what was rejected hasn't taken effect: {command} was applied at {PositionOf(command)}, and its caller was told: {why}"
+            $"a rejected write was not applied: {command} was applied at position {PositionOf(command)}, but the "
+                + $"caller received: {reason}"
         );
         _rejected.Add(command);
     }
 
     /// <summary>Records and checks a read.</summary>
-    /// <param name="what">A description of the read, for the report.</param>
-    /// <param name="answer">The list's length and digest, as returned by <see cref="ListMachine"/>.</param>
+    /// <param name="description">A description of the read, for the report.</param>
+    /// <param name="response">The list's length and digest, as returned by <see cref="ListMachine"/>.</param>
     /// <param name="floor">The minimum length that the read may observe.</param>
     /// <param name="isKnown">Whether later reads must observe at least as much.</param>
     /// <returns>The observed length.</returns>
-    internal int Read(string what, ReadOnlyMemory<byte> answer, int floor, bool isKnown)
+    internal int Read(string description, ReadOnlyMemory<byte> response, int floor, bool isKnown)
     {
-        string[] parts = Encoding.UTF8.GetString(answer.Span).Split(' ');
+        string[] parts = Encoding.UTF8.GetString(response.Span).Split(' ');
         int length = int.Parse(parts[0], CultureInfo.InvariantCulture);
         ulong digest = ulong.Parse(parts[1], CultureInfo.InvariantCulture);
         Require(
             length <= _applied.Count && _digests[length] == digest,
-            $"a read sees what was applied: {what} saw {length} commands with digest {digest:x}"
+            $"a read returns a state that existed: {description} saw {length} commands with digest {digest:x}"
         );
-        Require(length >= floor, $"a read sees all that it has to: {what} saw {length} commands, and {floor} were due");
+        Require(
+            length >= floor,
+            $"a read is not too stale: {description} saw {length} commands, expected at least {floor}"
+        );
         Reads++;
         if (isKnown)
         {
@@ -180,8 +191,8 @@ internal sealed class CommandHistory(WorldLoop loop)
     }
 
     /// <summary>
-    /// Begins recovery from a single surviving node. Its log may end with entries that were replaced on the other
-    /// nodes, and those now take effect.
+    /// Begins recovery from a single surviving node. The survivor's log may end with entries that were replaced on the
+    /// other nodes, and those entries now take effect.
     /// </summary>
     internal void BeginRecovery()
     {
@@ -196,7 +207,7 @@ internal sealed class CommandHistory(WorldLoop loop)
         Forget(length);
     }
 
-    // Truncates the history, including what callers had observed of the removed part.
+    // Truncates the history, and forgets that callers had observed any of the removed commands.
     private void Forget(int length)
     {
         foreach ((ulong _, string command, DateTimeOffset _, ulong _) in _applied.Skip(length))

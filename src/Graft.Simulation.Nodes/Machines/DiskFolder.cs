@@ -9,7 +9,7 @@ internal sealed class DiskFolder(IDisk disk, string folder) : IDisk
     {
         disk.CreateDirectory(In(directory));
 
-        // The user of this root can't flush its parent, so do it here.
+        // Code that uses this disk can't reach the parent directory, so flush the parent here.
         disk.FlushDirectory(string.Empty);
     }
 

@@ -75,7 +75,8 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
             int position = _applied.Count;
             history.Require(
                 position < history.Length && history.CommandAt(position) == line,
-                $"a snapshot is a state that was: {node} restores {line} at {position}, and {(position < history.Length ? history.CommandAt(position) : "nothing")} was applied there"
+                $"a snapshot contains a state that existed: {node} restores {line} at position {position}, but "
+                    + $"{(position < history.Length ? history.CommandAt(position) : "nothing")} was applied there"
             );
             _applied.Add(line);
         }

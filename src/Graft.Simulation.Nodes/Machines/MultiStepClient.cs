@@ -2,11 +2,13 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>A client of a <see cref="Subject"/> that makes several queries before it writes.</summary>
+/// <summary>A client of a <see cref="Subject"/> that runs several queries before writing.</summary>
 /// <param name="Random">The client's random source.</param>
-/// <param name="AskAsync">Runs a query, and also returns the number of commands in the state that served it.</param>
+/// <param name="AskAsync">
+/// Runs a query, and also returns the number of commands in the state that the query saw.
+/// </param>
 /// <param name="WriteAsync">
-/// Writes a command, first passing the name under which the simulation tracks it to the callback.
+/// Writes a command. The callback first receives the name that identifies the command in the simulation.
 /// </param>
 /// <param name="PauseAsync">Waits, unless the run is about to end.</param>
 /// <param name="Mark">Counts an outcome for the run's report.</param>

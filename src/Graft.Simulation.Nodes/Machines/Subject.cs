@@ -7,8 +7,8 @@ namespace Graft.Simulation.Nodes;
 /// <summary>A state machine under test, with the responses that all of its replicas gave in one run.</summary>
 /// <remarks>
 /// Each replica runs alongside the simulation's own list machine, so the list's checks also apply, and each response
-/// has a position. Responses at a position are compared with that of the first replica to reach it.
-/// <see cref="ValidateAsync"/> checks whether that one was correct.
+/// has a position. Every response is compared with the first response recorded at the same position.
+/// <see cref="ValidateAsync"/> checks whether that first response was correct.
 /// </remarks>
 internal sealed class Subject(
     Func<SimulatedMachineContext, IStateMachine> machine,
@@ -20,7 +20,7 @@ internal sealed class Subject(
     private const int ShownMax = 60;
 
     private readonly List<(ReadOnlyMemory<byte> Command, AppliedAt At, ReadOnlyMemory<byte> Answer)> _applied = [];
-    private readonly List<(int Length, ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Answer)> _asked = [];
+    private readonly List<(int Length, ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Answer)> _queries = [];
     private readonly SortedDictionary<int, (string Node, UInt128 Digest)> _states = [];
     private readonly HashSet<int> _earlyCommits = [];
     private readonly List<(int Length, string Node, UInt128 Digest)> _maybeAhead = [];
@@ -31,44 +31,47 @@ internal sealed class Subject(
     /// <summary>Formats a command or query for display.</summary>
     internal Func<ReadOnlyMemory<byte>, string> ShowAsked { get; init; } = Text;
 
-    /// <summary>Extracts the part of a query response that is determined by the state. By default, all of it.</summary>
+    /// <summary>
+    /// Extracts the part of a query response that is determined by the state. By default, the whole response.
+    /// </summary>
     internal Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> Essence { get; init; } = static answer => answer;
 
     /// <summary>Formats a response for display.</summary>
     internal Func<ReadOnlyMemory<byte>, string> ShowAnswer { get; init; } = Text;
 
     /// <summary>
-    /// Checks a replica's state for corruption, and returns a description of the problem or null. The replica is aware
-    /// of the problem afterward.
+    /// Checks a replica's state for corruption, and returns a description of the problem or null. The check has a side
+    /// effect: the replica also learns of the corruption.
     /// </summary>
     internal Func<IStateMachine, ValueTask<string?>> Examine { get; init; } = static _ => default;
 
     /// <summary>
     /// Whether the state machine has defined behavior on disk errors: it halts, and resumes at the next start without
-    /// losing anything that it reported as durable.
+    /// losing any state that was reported as durable.
     /// </summary>
     internal bool BearsDiskErrors { get; init; }
 
     /// <summary>
-    /// Whether a command is idempotent and commits its effect before its log index, as <c>VACUUM</c> does. A state that
-    /// is recovered from between the two commits is one command ahead of its index, until the command runs again.
+    /// Whether a command is idempotent and commits its effect before the log index is committed, as <c>VACUUM</c> does.
+    /// A state that is recovered from between the two commits is one command ahead of the stored index, until the
+    /// command runs again.
     /// </summary>
     internal Func<ReadOnlyMemory<byte>, bool> CommitsEarly { get; init; } = static _ => false;
 
     /// <summary>
-    /// Returns whether a state machine has discarded its state, including what it had reported as durable.
+    /// Returns whether a state machine has discarded its state, including state that was reported as durable.
     /// </summary>
     internal Func<IStateMachine, bool> HasGivenUp { get; init; } = static _ => false;
 
     /// <summary>
     /// Picks a random offset in one of the machine's files at which a lost sector would be detected on read, or returns
-    /// null if the file has none. If not set, its disks are never corrupted.
+    /// null if the file has none. If this isn't set, the simulation never corrupts the machine's files.
     /// </summary>
     internal Func<string, byte[], SeededRandom, long?>? DrawRot { get; init; }
 
     /// <summary>
-    /// The behavior of clients that make several queries before they write, or null if there are none. It must take all
-    /// randomness from its argument.
+    /// The behavior of clients that run several queries before writing, or null if there are none. The function must
+    /// take all randomness from <see cref="MultiStepClient.Random"/>.
     /// </summary>
     internal Func<MultiStepClient, Task>? Converse { get; init; }
 
@@ -89,7 +92,7 @@ internal sealed class Subject(
     internal int CompareEvery { get; init; }
 
     /// <summary>
-    /// The index that each node's on-disk replica has reported as durable. It is kept across restarts.
+    /// The index that each node's on-disk replica has reported as durable. Kept across restarts.
     /// </summary>
     internal Dictionary<string, LogIndex> Promised { get; } = new(StringComparer.Ordinal);
 
@@ -102,25 +105,26 @@ internal sealed class Subject(
         bool isWitness
     )
     {
-        IStateMachine made = machine(new SimulatedMachineContext(new DiskFolder(disk, "state"), time));
-        return made is IDiskStateMachine lasting
-            ? new TestedDiskMachine(this, history, node, list, lasting) { IsWitness = isWitness }
-            : new TestedMachine(this, history, node, list, made);
+        IStateMachine instance = machine(new SimulatedMachineContext(new DiskFolder(disk, "state"), time));
+        return instance is IDiskStateMachine diskMachine
+            ? new TestedDiskMachine(this, history, node, list, diskMachine) { IsWitness = isWitness }
+            : new TestedMachine(this, history, node, list, instance);
     }
 
     internal ReadOnlyMemory<byte> DrawCommand(SeededRandom random)
     {
-        ReadOnlyMemory<byte> drawn = command(random);
-        return drawn.Length <= MachineSimulation.CommandBytesMax
-            ? drawn
+        ReadOnlyMemory<byte> generated = command(random);
+        return generated.Length <= MachineSimulation.CommandBytesMax
+            ? generated
             : throw new InvalidOperationException(
-                $"A command of {drawn.Length} bytes was drawn; a simulated cluster takes up to {MachineSimulation.CommandBytesMax}. Draw shorter ones."
+                $"The generated command has {generated.Length} bytes, but a command in a simulated cluster must be "
+                    + $"at most {MachineSimulation.CommandBytesMax} bytes. Generate shorter commands."
             );
     }
 
     internal ReadOnlyMemory<byte> DrawQuery(SeededRandom random) => query(random);
 
-    /// <summary>Prefixes a command with the name under which the simulation tracks it.</summary>
+    /// <summary>Prefixes a command with the name that identifies it in the simulation.</summary>
     internal static ReadOnlyMemory<byte> Name(string name, ReadOnlyMemory<byte> command) =>
         (byte[])[.. Encoding.UTF8.GetBytes(name), (byte)' ', .. command.Span];
 
@@ -139,7 +143,7 @@ internal sealed class Subject(
     }
 
     /// <summary>
-    /// Records that a replica executed a command, and compares its response with the first replica's.
+    /// Records that a replica executed a command, and compares the response with the first replica's.
     /// </summary>
     internal void RecordApplied(
         CommandHistory history,
@@ -156,17 +160,17 @@ internal sealed class Subject(
         }
         else
         {
-            Compare(history, $"{node} answers a command", _applied[position].Answer, answer, done);
+            Compare(history, $"on {node}, a command returned", _applied[position].Answer, answer, done);
         }
     }
 
-    /// <summary>Checks a caller's response against the one recorded at its command's position.</summary>
+    /// <summary>Checks a caller's response against the one recorded at the command's position.</summary>
     internal void CheckResponse(CommandHistory history, int position, ReadOnlyMemory<byte> answer) =>
-        Compare(history, "a caller is answered", _applied[position].Answer, answer, _applied[position].Command);
+        Compare(history, "a caller received", _applied[position].Answer, answer, _applied[position].Command);
 
     /// <summary>Records the response to a query that was served after <c>length</c> commands.</summary>
     internal void RecordQuery(int length, ReadOnlyMemory<byte> asked, ReadOnlyMemory<byte> answer) =>
-        _asked.Add((length, asked, Essence(answer)));
+        _queries.Add((length, asked, Essence(answer)));
 
     internal bool ComparesAt(int length) => CompareEvery > 0 && length % CompareEvery == 0;
 
@@ -177,12 +181,15 @@ internal sealed class Subject(
         {
             history.Require(
                 false,
-                $"the same commands bring the same state: behind {length}, {node} has {digest:x}, and {_states[length]}"
+                $"the same commands produce the same state: after {length} commands, {node} has digest {digest:x}, "
+                    + $"which differs from {_states[length]}"
             );
         }
     }
 
-    /// <summary>Records that a replica is about to apply a command. It may crash before it has an answer.</summary>
+    /// <summary>
+    /// Records that a replica is about to apply a command. The replica may crash before producing a result.
+    /// </summary>
     internal void RecordStart(int position, ReadOnlyMemory<byte> started)
     {
         if (CommitsEarly(started))
@@ -215,15 +222,14 @@ internal sealed class Subject(
         history.Require(verdict is null, verdict ?? "");
         IStateMachine model = machine(new SimulatedMachineContext(new MemoryDisk(), time));
         await using var end = new MachineEnd(model);
-        var lasting = model as IDiskStateMachine;
-        if (lasting is not null)
+        var diskMachine = model as IDiskStateMachine;
+        if (diskMachine is not null)
         {
-            await lasting.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
+            await diskMachine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
         }
 
-        ILookup<int, (int Length, ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Answer)> asked = _asked.ToLookup(
-            static each => each.Length
-        );
+        ILookup<int, (int Length, ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Answer)> queriesByLength =
+            _queries.ToLookup(static each => each.Length);
         HashSet<int> needed = [.. _states.Keys, .. _maybeAhead.SelectMany(static s => (int[])[s.Length, s.Length + 1])];
         var modelDigests = new Dictionary<int, UInt128>();
         for (int length = 0; length <= _applied.Count; length++)
@@ -234,20 +240,20 @@ internal sealed class Subject(
                 var batch = new CommandBatch();
                 batch.Add(done, at);
                 await model.ApplyAsync(batch);
-                if (lasting is not null)
+                if (diskMachine is not null)
                 {
-                    await lasting.CommitAsync(
+                    await diskMachine.CommitAsync(
                         new StateCommit(new EntryId(new Term(1), at.Index), [], ReplacesRows: false)
                     );
                 }
 
-                Compare(history, $"command {length} was answered", batch.AnswerAt(0), answer, done);
+                Compare(history, $"command {length} returned", batch.AnswerAt(0), answer, done);
             }
 
-            foreach ((int _, ReadOnlyMemory<byte> question, ReadOnlyMemory<byte> answer) in asked[length])
+            foreach ((int _, ReadOnlyMemory<byte> request, ReadOnlyMemory<byte> answer) in queriesByLength[length])
             {
-                ReadOnlyMemory<byte> expected = Essence(await model.QueryAsync(question, CancellationToken.None));
-                Compare(history, $"behind command {length} a question was answered", expected, answer, question);
+                ReadOnlyMemory<byte> expected = Essence(await model.QueryAsync(request, CancellationToken.None));
+                Compare(history, $"after command {length}, a query returned", expected, answer, request);
             }
 
             if (needed.Contains(length) && model is IDigest digests)
@@ -263,24 +269,26 @@ internal sealed class Subject(
             history.Require(
                 digest == modelDigests[length]
                     || (modelDigests.TryGetValue(length + 1, out UInt128 next) && digest == next),
-                $"a recovered state is that before or after the next command: {node} has {digest:x} after {length}"
+                "a recovered state matches the state before or after the next command: "
+                    + $"{node} has digest {digest:x} after {length} commands"
             );
         }
     }
 
     private void Compare(
         CommandHistory history,
-        string what,
+        string description,
         ReadOnlyMemory<byte> expected,
-        ReadOnlyMemory<byte> came,
-        ReadOnlyMemory<byte> asked
+        ReadOnlyMemory<byte> actual,
+        ReadOnlyMemory<byte> request
     )
     {
-        if (!expected.Span.SequenceEqual(came.Span))
+        if (!expected.Span.SequenceEqual(actual.Span))
         {
             history.Require(
                 false,
-                $"the same commands bring the same answers: {what} '{ShowAnswer(came)}', and elsewhere '{ShowAnswer(expected)}' (to '{ShowAsked(asked)}')"
+                $"the same commands produce the same results: {description} '{ShowAnswer(actual)}', but another "
+                    + $"instance returned '{ShowAnswer(expected)}' (request: '{ShowAsked(request)}')"
             );
         }
     }

@@ -5,7 +5,10 @@ namespace Graft.Simulation.Nodes;
 /// <summary>
 /// A replica of a <see cref="Subject"/> that keeps its state on disk and resumes from it after a crash.
 /// </summary>
-/// <remarks>The accompanying list is not stored. Its length is derived from the last entry in the state.</remarks>
+/// <remarks>
+/// The simulation's own list of commands is not stored. On startup, the list's length is derived from the last log
+/// entry that the stored state includes.
+/// </remarks>
 internal sealed class TestedDiskMachine(
     Subject subject,
     CommandHistory history,
@@ -14,8 +17,8 @@ internal sealed class TestedDiskMachine(
     IDiskStateMachine machine
 ) : TestedMachine(subject, history, node, list, machine), IDiskStateMachine, IDigest
 {
-    // Tracked because they are never disposed if the process dies.
-    private readonly List<IDisposable> _lent = [];
+    // Snapshot images and digests that were handed to the node. If the process dies, the node never disposes them.
+    private readonly List<IDisposable> _outstanding = [];
     private int _committed;
 
     // The number of commands in the state when it was last opened or restored.
@@ -24,7 +27,7 @@ internal sealed class TestedDiskMachine(
     /// <summary>Whether the node is a witness, which has no state and only records its log position.</summary>
     internal bool IsWitness { get; init; }
 
-    /// <summary>Whether the state has been discarded. A snapshot and the log restore all of it.</summary>
+    /// <summary>Whether the state has been discarded, and must be rebuilt from a snapshot and the log.</summary>
     internal bool HasGivenUp => Subject.HasGivenUp(machine);
 
     public LogIndex Durable => machine.Durable;
@@ -40,7 +43,8 @@ internal sealed class TestedDiskMachine(
         LogIndex promised = Subject.Promised.GetValueOrDefault(Node);
         History.Require(
             machine.Durable >= promised,
-            $"what a state machine called durable survives: {Node} has its state of {machine.Durable}, and promised {promised}"
+            $"state reported as durable must survive a crash: {Node} recovered the state at {machine.Durable}, but "
+                + $"had reported {promised} as durable"
         );
         Subject.Promised[Node] = machine.Durable;
         _committed = History.LengthAt(machine.Durable);
@@ -78,7 +82,7 @@ internal sealed class TestedDiskMachine(
 
     public bool StandsAlone(ReadOnlyMemory<byte> command) => machine.StandsAlone(Subject.CommandIn(command));
 
-    // Capture the length before any await. It excludes uncommitted commands.
+    // Read the committed length before any await, because a commit may change the length meanwhile.
     public override async ValueTask<ReadOnlyMemory<byte>> QueryAsync(
         ReadOnlyMemory<byte> query,
         CancellationToken cancellation
@@ -93,7 +97,7 @@ internal sealed class TestedDiskMachine(
     public async ValueTask<IStateDigest?> BeginDigestAsync() =>
         machine is IDigest digest && await digest.BeginDigestAsync() is { } begun ? Lend(begun) : null;
 
-    /// <summary>Checks that the state is intact and is the expected one for its position.</summary>
+    /// <summary>Checks that the state is intact and matches the expected state at the same log position.</summary>
     internal async Task<int> ExamineAsync()
     {
         string? verdict = await Subject.Examine(machine);
@@ -102,28 +106,31 @@ internal sealed class TestedDiskMachine(
             return _committed;
         }
 
-        History.Require(verdict is null, $"a state is whole: {Node}'s behind {_committed}: {verdict}");
+        History.Require(
+            verdict is null,
+            $"the stored state must be intact: {Node} after {_committed} commands: {verdict}"
+        );
         await CompareDigestAsync();
         return _committed;
     }
 
     /// <summary>
-    /// Releases the machine's resources outside the simulation. Its process and disk are dead, so it can have no
-    /// further effect.
+    /// Releases the resources that the state machine holds outside the simulation. The simulated process and disk are
+    /// already dead, so disposal can't affect the run.
     /// </summary>
     internal void Drop()
     {
-        _lent.ForEach(static lent => lent.Dispose());
+        _outstanding.ForEach(static lent => lent.Dispose());
         History.Require(
             DisposeAsync().AsTask().IsCompletedSuccessfully,
-            "a state machine waits for nothing that is outside of its process"
+            "disposing a state machine must not wait for anything outside its process"
         );
     }
 
     private T Lend<T>(T lent)
         where T : IDisposable
     {
-        _lent.Add(lent);
+        _outstanding.Add(lent);
         return lent;
     }
 
@@ -142,7 +149,7 @@ internal sealed class TestedDiskMachine(
                 Subject.RecordDigest(History, Node, _committed, await digest.ComputeAsync(CancellationToken.None));
             }
         }
-        // A corrupt state may throw anything. The machine has then detected the corruption and must handle it.
+        // A state machine with corrupt state may throw any exception. Detecting the corruption is not a violation.
 #pragma warning disable CA1031
         catch (Exception) when (Subject.CorruptNodes.Contains(Node))
 #pragma warning restore CA1031

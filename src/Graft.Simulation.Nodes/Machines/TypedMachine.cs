@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>Adapts a typed state machine to the byte-level interface, and adds query support.</summary>
-[RequiresUnreferencedCode("JSON by reflection.")]
-[RequiresDynamicCode("JSON by reflection.")]
+[RequiresUnreferencedCode("Uses reflection-based JSON serialization.")]
+[RequiresDynamicCode("Uses reflection-based JSON serialization.")]
 internal sealed class TypedMachine<TMachine, TCommand, TResult>(TMachine machine, Func<TMachine, object?> read)
     : IStateMachine
     where TMachine : IStateMachine<TCommand, TResult>

@@ -8,8 +8,8 @@ internal sealed class SimulatedCable : IDisposable
     private readonly SimulatedNetwork _network;
     private readonly string _from;
     private readonly string _target;
-    private readonly SimulatedHalfConnection _there;
-    private readonly SimulatedHalfConnection _back;
+    private readonly SimulatedHalfConnection _forward;
+    private readonly SimulatedHalfConnection _backward;
     private readonly CancellationTokenSource _over = new();
     private readonly CancellationToken _isOver;
 
@@ -17,10 +17,10 @@ internal sealed class SimulatedCable : IDisposable
     {
         (_network, _from, _target) = (network, from, address.Host);
         _isOver = _over.Token;
-        _there = new SimulatedHalfConnection(network, from, address.Host);
-        _back = new SimulatedHalfConnection(network, address.Host, from);
-        Dialed = new SimulatedConnection(this, _back, _there, address.ToString());
-        Accepted = new SimulatedConnection(this, _there, _back, from);
+        _forward = new SimulatedHalfConnection(network, from, address.Host);
+        _backward = new SimulatedHalfConnection(network, address.Host, from);
+        Dialed = new SimulatedConnection(this, _backward, _forward, address.ToString());
+        Accepted = new SimulatedConnection(this, _forward, _backward, from);
     }
 
     internal SimulatedConnection Dialed { get; }
@@ -29,8 +29,8 @@ internal sealed class SimulatedCable : IDisposable
 
     internal void Start(SimulatedProcess root)
     {
-        root.Start(() => _there.PumpAsync(_isOver));
-        root.Start(() => _back.PumpAsync(_isOver));
+        root.Start(() => _forward.PumpAsync(_isOver));
+        root.Start(() => _backward.PumpAsync(_isOver));
     }
 
     internal bool Touches(string host) => _from == host || _target == host;
@@ -73,8 +73,8 @@ internal sealed class SimulatedCable : IDisposable
     /// <summary>Notifies the peer, after a network delay, that an endpoint was closed.</summary>
     internal void NotifyPeer(SimulatedConnection closed)
     {
-        (SimulatedConnection other, SimulatedHalfConnection way) =
-            closed == Dialed ? (Accepted, _there) : (Dialed, _back);
+        (SimulatedConnection other, SimulatedHalfConnection direction) =
+            closed == Dialed ? (Accepted, _forward) : (Dialed, _backward);
         if (other.IsOver)
         {
             Dispose();
@@ -82,7 +82,7 @@ internal sealed class SimulatedCable : IDisposable
         }
 
         bool isInOrder = _network.Random.Chance(500);
-        _network.Begin(() => NotifyAsync(other, way, isInOrder));
+        _network.Begin(() => NotifyAsync(other, direction, isInOrder));
     }
 
     /// <summary>Releases the connection once both endpoints are closed.</summary>
@@ -96,16 +96,16 @@ internal sealed class SimulatedCable : IDisposable
         }
     }
 
-    private async Task NotifyAsync(SimulatedConnection other, SimulatedHalfConnection way, bool isInOrder)
+    private async Task NotifyAsync(SimulatedConnection other, SimulatedHalfConnection direction, bool isInOrder)
     {
         try
         {
             if (isInOrder)
             {
-                await way.DrainedAsync();
+                await direction.DrainedAsync();
             }
 
-            await _network.TravelAsync(way.From, way.Target, _isOver);
+            await _network.TravelAsync(direction.From, direction.Target, _isOver);
         }
         catch (OperationCanceledException)
         {

@@ -37,7 +37,9 @@ internal sealed class SimulatedConnection(
         return ValueTask.CompletedTask;
     }
 
-    /// <param name="isLate">Whether data that has arrived, or is about to, can still be read.</param>
+    /// <param name="isLate">
+    /// Whether data that has arrived or is still in transit remains readable after the close.
+    /// </param>
     internal void End(bool isLate)
     {
         if (IsOver)

@@ -63,7 +63,7 @@ internal sealed class SimulatedHalfConnection(SimulatedNetwork network, string f
                     length = network.Random.Next(1, length - 1);
                 }
 
-                byte[] piece = System.Buffers.BuffersExtensions.ToArray(read.Buffer.Slice(0, length));
+                byte[] chunk = System.Buffers.BuffersExtensions.ToArray(read.Buffer.Slice(0, length));
                 bool isAll = length == read.Buffer.Length;
                 _sent.Reader.AdvanceTo(read.Buffer.GetPosition(length));
                 isEnd = isAll && (read.IsCompleted || _isSenderOver);
@@ -74,7 +74,7 @@ internal sealed class SimulatedHalfConnection(SimulatedNetwork network, string f
 
                 if (length > 0)
                 {
-                    await DeliverAsync(piece);
+                    await DeliverAsync(chunk);
                 }
             }
 
@@ -94,18 +94,18 @@ internal sealed class SimulatedHalfConnection(SimulatedNetwork network, string f
     }
 
     // Separate methods, because inside async methods the analyzers demand the equivalent async calls.
-    private void CompleteArrived(Exception? why) => _arrived.Writer.Complete(why);
+    private void CompleteArrived(Exception? exception) => _arrived.Writer.Complete(exception);
 
     private void CompleteSent() => _sent.Reader.Complete(new IOException("The connection was reset."));
 
-    private async Task DeliverAsync(byte[] piece)
+    private async Task DeliverAsync(byte[] chunk)
     {
         if (_isReceiverOver)
         {
             return;
         }
 
-        System.Buffers.BuffersExtensions.Write(_arrived.Writer, piece);
+        System.Buffers.BuffersExtensions.Write(_arrived.Writer, chunk);
         _isFlushing = true;
         await _arrived.Writer.FlushAsync(CancellationToken.None);
         _isFlushing = false;

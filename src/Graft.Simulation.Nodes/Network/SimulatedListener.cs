@@ -37,9 +37,9 @@ internal sealed class SimulatedListener(SimulatedNetwork network, NodeAddress ad
     public ValueTask DisposeAsync()
     {
         Close();
-        while (_waiting.TryDequeue(out SimulatedConnection? unheard))
+        while (_waiting.TryDequeue(out SimulatedConnection? unaccepted))
         {
-            unheard.Abort();
+            unaccepted.Abort();
         }
 
         return ValueTask.CompletedTask;

@@ -4,9 +4,12 @@ using Graft.Network;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// Simulated hosts and the links between them. Each direction has its own latency, and can be cut, clogged or reset.
+/// Simulated hosts and the links between them. Each direction has its own latency, and can be cut, reset or clogged
+/// (data is held back for a while).
 /// </summary>
-/// <remarks>As with TCP, a connection's bytes arrive in order or not at all. They are split at random points.</remarks>
+/// <remarks>
+/// As with TCP, a connection's bytes arrive in order or not at all. The stream is split into chunks at random points.
+/// </remarks>
 internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, SimulatedNetworkOptions options)
 {
     private readonly SortedDictionary<string, SimulatedListener> _listeners = new(StringComparer.Ordinal);
@@ -21,7 +24,7 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
 
     internal SimulatedNetworkOptions Options => options;
 
-    /// <summary>Whether random delays are disabled, so that every link has its usual latency.</summary>
+    /// <summary>Whether random delays are disabled, so that every link has its base latency.</summary>
     internal bool IsCalm { get; set; }
 
     /// <summary>The number of connections that are still open.</summary>
@@ -66,7 +69,7 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
         }
     }
 
-    /// <summary>Handles the end of a host's process.</summary>
+    /// <summary>Closes a host's listeners and connections after the host's process has exited.</summary>
     /// <param name="host">The host.</param>
     /// <param name="isDark">
     /// Whether the whole machine is down, so that peers are not notified and connection attempts hang.
@@ -91,7 +94,9 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
         }
     }
 
-    /// <summary>Brings a host back up. It has no record of its connections, so it resets them.</summary>
+    /// <summary>
+    /// Brings a host back up. A restarted host has no record of earlier connections, so they are reset.
+    /// </summary>
     internal void Return(string host)
     {
         _dark.Remove(host);
@@ -123,11 +128,11 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
     internal async ValueTask<IConnection> ConnectAsync(string from, NodeAddress address, CancellationToken cancellation)
     {
         await TravelAsync(from, address.Host, cancellation);
-        bool isHeard = _listeners.ContainsKey(address.ToString());
+        bool isListening = _listeners.ContainsKey(address.ToString());
         await TravelAsync(address.Host, from, cancellation);
-        if (!isHeard || !_listeners.TryGetValue(address.ToString(), out SimulatedListener? listener))
+        if (!isListening || !_listeners.TryGetValue(address.ToString(), out SimulatedListener? listener))
         {
-            throw new IOException($"Nobody listens on {address}.");
+            throw new IOException($"Connection refused: nothing is listening on {address}.");
         }
 
         var cable = new SimulatedCable(this, from, address);
@@ -142,14 +147,14 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
         var listener = new SimulatedListener(this, address);
         return _listeners.TryAdd(address.ToString(), listener)
             ? listener
-            : throw new IOException($"{address} is in use.");
+            : throw new IOException($"Address {address} is already in use.");
     }
 
     internal void Remove(SimulatedListener listener) => _listeners.Remove(listener.Address.ToString());
 
     internal void Remove(SimulatedCable cable) => _cables.Remove(cable);
 
-    /// <summary>Runs a network operation in its own turn.</summary>
+    /// <summary>Starts a network operation in a separate turn of the simulation loop.</summary>
     internal void Begin(Func<Task> begin) => loop.Root.Start(begin);
 
     private TimeSpan Draw(string from, string target)

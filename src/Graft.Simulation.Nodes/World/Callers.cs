@@ -5,7 +5,7 @@ using Graft.Network;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// The clients and embedding applications that call a world's nodes, with their requests and results.
+/// The clients and embedding applications that call the simulated nodes, with their requests and results.
 /// </summary>
 internal sealed class Callers
 {
@@ -22,6 +22,7 @@ internal sealed class Callers
     /// <summary>The writes whose outcome is unknown to their caller.</summary>
     internal List<IndeterminateWrite> Unsettled { get; } = [];
 
+    /// <summary>The names of the processes that have had a write acknowledged.</summary>
     internal SortedSet<string> Served { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Whether callers have stopped starting new calls.</summary>

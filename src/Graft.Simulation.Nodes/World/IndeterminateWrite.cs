@@ -2,7 +2,7 @@ namespace Graft.Simulation.Nodes;
 
 /// <summary>A write whose outcome is unknown to its caller.</summary>
 /// <param name="command">The write.</param>
-/// <param name="floor">The known history length when the write began.</param>
+/// <param name="floor">The number of commands that were known to be applied when the write began.</param>
 /// <param name="write">The write's ID.</param>
 /// <param name="client">The client that made the write, or null if it was made on a node.</param>
 /// <param name="resolve">Queries the outcome through that client.</param>
@@ -24,5 +24,5 @@ internal sealed class IndeterminateWrite(
 
     internal Func<WriteId, TimeSpan, Task<WriteResult>>? Resolve => resolve;
 
-    internal string LastAnswer { get; set; } = "";
+    internal string LastResponse { get; set; } = "";
 }

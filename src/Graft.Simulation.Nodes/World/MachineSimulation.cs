@@ -4,8 +4,8 @@ using Graft.Consensus;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// Tests your state machine by deterministic simulation: runs it on simulated clusters with injected faults, and checks
-/// that the results its callers received are linearizable.
+/// Tests your state machine by deterministic simulation: runs the state machine on simulated clusters with injected
+/// faults, and checks that the results that callers receive are linearizable.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -14,14 +14,14 @@ namespace Graft.Simulation.Nodes;
 /// and replaced. Snapshots are taken and installed.
 /// </para>
 /// <para>
-/// The reference model is the state machine itself: a fresh instance executes the same commands one at a time, and must
-/// return the same result that each caller received, and the same result for each query at its position. This finds
-/// nondeterminism and incomplete snapshots. It does not check that the state machine does what you intend, which is the
-/// job of your own tests.
+/// The reference model is the state machine itself. A fresh instance executes the same commands one at a time, and must
+/// return the result that each caller received, for commands and for queries at the same position. This comparison
+/// finds nondeterminism and incomplete snapshots. It does not check your business logic, which is the job of your own
+/// tests.
 /// </para>
 /// <para>
-/// Everything that the state machine awaits must resume on the context that awaited it. It must not use threads, the
-/// thread pool or the system clock.
+/// Every await in the state machine must resume on the original synchronization context. The state machine must not use
+/// threads, the thread pool or the system clock.
 /// </para>
 /// </remarks>
 public sealed class MachineSimulation
@@ -32,11 +32,11 @@ public sealed class MachineSimulation
     private readonly Func<IStateMachine> _machine;
     private readonly Func<SeededRandom, ReadOnlyMemory<byte>> _command;
 
-    /// <summary>Creates a simulation without running it.</summary>
+    /// <summary>Creates a simulation. Call <see cref="Run"/> to start it.</summary>
     /// <param name="machine">Creates a new, empty state machine. Called each time that a node starts.</param>
     /// <param name="command">
-    /// Generates a command of at most <see cref="CommandBytesMax"/> bytes. It must take all randomness from its
-    /// argument.
+    /// Generates a command of at most <see cref="CommandBytesMax"/> bytes. All randomness must come from the supplied
+    /// generator.
     /// </param>
     public MachineSimulation(Func<IStateMachine> machine, Func<SeededRandom, ReadOnlyMemory<byte>> command)
     {
@@ -74,13 +74,15 @@ public sealed class MachineSimulation
     /// <c>AddGraft</c>.
     /// </summary>
     /// <param name="machine">Creates a new, empty state machine.</param>
-    /// <param name="command">Generates a command. It must take all randomness from its argument.</param>
-    /// <param name="read">Reads a value from the state machine, which is compared as JSON.</param>
+    /// <param name="command">Generates a command. All randomness must come from the supplied generator.</param>
+    /// <param name="read">Reads a value from the state machine. The values are compared as JSON.</param>
     /// <typeparam name="TMachine">The state machine type.</typeparam>
     /// <typeparam name="TCommand">The type of the replicated commands.</typeparam>
     /// <typeparam name="TResult">The type of a command's result.</typeparam>
-    [RequiresUnreferencedCode("JSON by reflection. Where code is trimmed, use the constructor.")]
-    [RequiresDynamicCode("JSON by reflection. Where code is compiled ahead of time, use the constructor.")]
+    [RequiresUnreferencedCode(
+        "Uses reflection-based JSON serialization. In a trimmed application, use the constructor instead."
+    )]
+    [RequiresDynamicCode("Uses reflection-based JSON serialization. With Native AOT, use the constructor instead.")]
     public static MachineSimulation Of<TMachine, TCommand, TResult>(
         Func<TMachine> machine,
         Func<SeededRandom, TCommand> command,

@@ -3,10 +3,10 @@ namespace Graft.Simulation.Nodes;
 /// <summary>The faults and operator actions in a whole-node simulation.</summary>
 internal enum NodeFault
 {
-    /// <summary>A node loses power, and with it unflushed data.</summary>
+    /// <summary>A node loses power, so unflushed data may be lost.</summary>
     PowerLoss,
 
-    /// <summary>A node is killed. Its writes remain in the page cache.</summary>
+    /// <summary>A node's process is killed. Unflushed writes remain in the page cache.</summary>
     Kill,
 
     /// <summary>A node dies during a disk call.</summary>
@@ -27,7 +27,7 @@ internal enum NodeFault
     /// <summary>Both directions between two hosts are cut for a while.</summary>
     Cut,
 
-    /// <summary>A host is cut off from all others for a while.</summary>
+    /// <summary>A node is partitioned from all other nodes for a while.</summary>
     Isolate,
 
     /// <summary>The connections between two hosts are reset.</summary>
@@ -54,7 +54,7 @@ internal enum NodeFault
     /// <summary>A voter becomes a learner.</summary>
     Demote,
 
-    /// <summary>A member is removed, and a new machine joins in its place.</summary>
+    /// <summary>A member is removed, and a new machine joins as a replacement.</summary>
     Replace,
 
     /// <summary>
@@ -62,7 +62,7 @@ internal enum NodeFault
     /// </summary>
     HalfOpen,
 
-    /// <summary>A client is cut off from all nodes for about its session lifetime.</summary>
+    /// <summary>A client is partitioned from all nodes for about one session lifetime.</summary>
     CutClient,
 
     /// <summary>A future disk call fails.</summary>
@@ -80,13 +80,15 @@ internal enum NodeFault
     /// <summary>The application asks a node to take a snapshot.</summary>
     Snapshot,
 
-    /// <summary>A node receives nothing while the others continue, take snapshots and compact their logs.</summary>
+    /// <summary>
+    /// A node receives no messages while the other nodes continue, take snapshots and compact their logs.
+    /// </summary>
     Overtake,
 
     /// <summary>Some nodes are down while all others are replaced.</summary>
     Turnover,
 
-    /// <summary>The leader is cut off from the other nodes but not from clients, and so is its successor.</summary>
+    /// <summary>Several successive leaders are partitioned from the other nodes, but not from clients.</summary>
     Topple,
 
     /// <summary>An additional group is created, once.</summary>
@@ -95,9 +97,11 @@ internal enum NodeFault
     /// <summary>An additional group is deleted while in use.</summary>
     DeleteGroup,
 
-    /// <summary>A later commit or checkpoint of a stored state fails, and its state machine halts.</summary>
+    /// <summary>A future commit or checkpoint of an on-disk state fails, and the state machine halts.</summary>
     StateError,
 
-    /// <summary>A stored state is corrupted. Its state machine discards it at the next commit, and halts.</summary>
+    /// <summary>
+    /// An on-disk state is corrupted. The state machine discards the state at the next commit, and halts.
+    /// </summary>
     StateRot,
 }

@@ -10,7 +10,7 @@ internal enum NodeLoss
     Scratch,
 
     /// <summary>
-    /// The whole data directory is lost. The machine joins as a new node, and its old identity is removed.
+    /// The whole data directory is lost. The machine joins as a new node, and the old node is removed from the cluster.
     /// </summary>
     Directory,
 

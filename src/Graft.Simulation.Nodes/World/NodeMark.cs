@@ -1,7 +1,7 @@
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// Rare events that must occur over many seeds. A generator that never produces them proves nothing about them.
+/// Rare events that should occur at least once over many seeds. An event that never occurs is a gap in test coverage.
 /// </summary>
 /// <remarks>The events that nodes write to their host's log are also counted, by event name.</remarks>
 public enum NodeMark
@@ -18,16 +18,16 @@ public enum NodeMark
     /// <summary>A node exited because its disk failed.</summary>
     NodeEndedByDisk,
 
-    /// <summary>A state machine halted because a disk failed: its own, or the one with its snapshot.</summary>
+    /// <summary>A state machine halted because of a failure of the disk that holds its state or snapshot.</summary>
     ApplyHaltedByDisk,
 
-    /// <summary>A node found at startup that it had lost entries.</summary>
+    /// <summary>A node detected lost log entries at startup.</summary>
     EntriesLost,
 
-    /// <summary>A disk was too corrupt to identify its node, and was replaced.</summary>
+    /// <summary>A disk was replaced because the node identity stored on it was lost or unusable.</summary>
     DiskReplaced,
 
-    /// <summary>The state of a machine has rotted on its disk.</summary>
+    /// <summary>A state machine's on-disk state was corrupted.</summary>
     StateRotted,
 
     /// <summary>A corrupt state was discarded.</summary>
@@ -37,14 +37,14 @@ public enum NodeMark
     HandedOver,
 
     /// <summary>
-    /// A node that was removed while offline, or had forgotten its removal, learned of it from the other nodes.
+    /// A node that was removed while offline, or had no record of the removal, learned of the removal from other nodes.
     /// </summary>
     RemovalLearned,
 
-    /// <summary>A node was notified of its removal by the node that removed it.</summary>
+    /// <summary>A removed node was notified by the node that performed the removal.</summary>
     RemovalTold,
 
-    /// <summary>A removed node knew none of the remaining members.</summary>
+    /// <summary>A removed node knew none of the remaining members, and was restarted with their addresses.</summary>
     ClusterShown,
 
     /// <summary>A group that had been written to was deleted.</summary>
@@ -62,25 +62,25 @@ public enum NodeMark
     /// <summary>A full disk had free space again.</summary>
     DiskHealed,
 
-    /// <summary>A leader whose wall clock was ahead gave up leadership.</summary>
+    /// <summary>A leader whose wall clock was ahead transferred leadership.</summary>
     ClockIsAhead,
 
     /// <summary>A majority was intact for the maximum time allowed for an election, and had a leader.</summary>
     MajorityServed,
 
-    /// <summary>A machine lost its stored data and was repaired by the others.</summary>
+    /// <summary>A machine lost stored data and recovered the data from the other nodes.</summary>
     LossHealed,
 
     /// <summary>A subset of the cluster operated without the other nodes, and had all acknowledged writes.</summary>
     PartSufficed,
 
-    /// <summary>A node rejected a data directory that was an outdated copy of its own.</summary>
+    /// <summary>A node refused to run on an outdated copy of its data directory.</summary>
     OldCopyRefused,
 
     /// <summary>A leader was lost while other nodes' disks were full.</summary>
     VoterFull,
 
-    /// <summary>More was lost than a cluster can survive.</summary>
+    /// <summary>More data was lost than a cluster can tolerate.</summary>
     MajorityLost,
 
     /// <summary>A cluster was recovered from one node after all others were permanently lost.</summary>

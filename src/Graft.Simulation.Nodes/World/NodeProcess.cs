@@ -4,6 +4,6 @@ namespace Graft.Simulation.Nodes;
 internal sealed class NodeProcess(WorldLoop loop, SimulatedNode node, long origin)
     : SimulatedProcess(loop, $"{node.Name}.{node.StartCount}", origin, node.Drift)
 {
-    /// <summary>The machine that it runs on.</summary>
+    /// <summary>The machine that the process runs on.</summary>
     internal SimulatedNode Node { get; } = node;
 }

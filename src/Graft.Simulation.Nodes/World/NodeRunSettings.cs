@@ -1,8 +1,8 @@
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// Settings for running a seed. They don't change what happens in the run, except for its length and any omitted
-/// faults.
+/// Settings for running a seed. They control the length of the run and which faults are omitted. The seed determines
+/// everything else.
 /// </summary>
 public sealed class NodeRunSettings
 {
@@ -20,7 +20,10 @@ public sealed class NodeRunSettings
     /// <summary>Receives the trace line by line, or null for no trace.</summary>
     public Action<string>? Trace { get; init; }
 
-    /// <summary>Whether stored states fail and get corrupted. Off for seeds that were pinned without that.</summary>
+    /// <summary>
+    /// Whether on-disk states fail and get corrupted. Disabled for regression seeds that were recorded without those
+    /// faults.
+    /// </summary>
     internal bool HasStateFaults { get; init; } = true;
 
     /// <summary>The state machine under test, or null to use the simulation's own.</summary>

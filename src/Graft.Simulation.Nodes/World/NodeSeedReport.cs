@@ -9,7 +9,7 @@ public sealed class NodeSeedReport
     /// <summary>The randomly chosen options, on one line.</summary>
     public required string Options { get; init; }
 
-    /// <summary>The number of process turns.</summary>
+    /// <summary>The number of turns (scheduled work items) that the simulated processes ran.</summary>
     public required long Turns { get; init; }
 
     /// <summary>The elapsed simulated time.</summary>

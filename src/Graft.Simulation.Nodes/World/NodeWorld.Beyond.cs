@@ -1,8 +1,10 @@
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// <content>The last phase of some runs: more is lost than a cluster can survive. It may stall forever, but must never
-/// return a wrong result.</content>
+/// <content>
+/// The last phase of some runs: more data is lost than a cluster can tolerate. The cluster may stall forever, but must
+/// never return a wrong result.
+/// </content>
 /// </summary>
 public sealed partial class NodeWorld
 {
@@ -11,7 +13,7 @@ public sealed partial class NodeWorld
     /// <summary>
     /// Returns whether this phase ran. If so, the run ends, because the cluster can't be expected to settle afterward.
     /// </summary>
-    private async Task<bool> PlayBeyondAsync()
+    private async Task<bool> PlayMajorityLossAsync()
     {
         if (
             !_settings.HasLosses
@@ -24,7 +26,7 @@ public sealed partial class NodeWorld
             return false;
         }
 
-        Trace("world", "the last act: more is lost than a cluster survives");
+        Trace("world", "final phase: more data is lost than the cluster can tolerate");
         _faults = _losses;
         Mark(NodeMark.MajorityLost);
         await WriteAtLeaderAsync();
@@ -47,24 +49,27 @@ public sealed partial class NodeWorld
         return true;
     }
 
-    // The leader is paused and isolated, and a new one is elected. The new leader is then lost permanently, and its
-    // followers lose their record of its term.
-    private async Task LoseWhileLeaderSleepsAsync(SimulatedNode sleeper)
+    // The leader is paused and isolated, and a new leader is elected. The new leader is then lost permanently, and its
+    // followers lose their logs, including their record of the new term.
+    private async Task LoseWhileLeaderSleepsAsync(SimulatedNode oldLeader)
     {
-        Trace(sleeper.Name, "falls asleep as a leader");
-        SimulatedNode[] others = [.. Members.Where(node => node != sleeper)];
+        Trace(oldLeader.Name, "is paused and isolated while leader");
+        SimulatedNode[] others = [.. Members.Where(node => node != oldLeader)];
         foreach (SimulatedNode other in others)
         {
-            _network.Cut(sleeper.Name, other.Name);
-            _network.Cut(other.Name, sleeper.Name);
+            _network.Cut(oldLeader.Name, other.Name);
+            _network.Cut(other.Name, oldLeader.Name);
 
-            // Drop messages in transit, which would reveal the new term as soon as it resumes.
-            _network.Reset(sleeper.Name, other.Name);
+            // Drop messages in transit, which would reveal the new term as soon as the old leader resumes.
+            _network.Reset(oldLeader.Name, other.Name);
         }
 
-        sleeper.Process!.Pause();
-        await UntilAsync(() => Members.Any(node => node != sleeper && Leads(node)), "the others have a leader");
-        SimulatedNode next = Members.First(node => node != sleeper && Leads(node));
+        oldLeader.Process!.Pause();
+        await UntilAsync(
+            () => Members.Any(node => node != oldLeader && Leads(node)),
+            "the other nodes must elect a leader"
+        );
+        SimulatedNode next = Members.First(node => node != oldLeader && Leads(node));
         GraftNode running = next.Running!;
         var timeout = TimeSpan.FromSeconds(5);
         for (int writes = _losses.Next(1, 4); writes > 0; writes--)
@@ -91,7 +96,7 @@ public sealed partial class NodeWorld
         GoDown(next, isPowerLost: true);
         foreach (
             SimulatedNode node in Members
-                .Where(node => node != sleeper && node != next && _losses.Chance(800))
+                .Where(node => node != oldLeader && node != next && _losses.Chance(800))
                 .ToArray()
         )
         {
@@ -99,14 +104,14 @@ public sealed partial class NodeWorld
         }
 
         await DelayAsync(Around(_losses, TimeSpan.FromMilliseconds(200)));
-        Trace(sleeper.Name, "wakes up");
+        Trace(oldLeader.Name, "resumes");
         foreach (SimulatedNode other in others)
         {
-            _network.Heal(sleeper.Name, other.Name);
-            _network.Heal(other.Name, sleeper.Name);
+            _network.Heal(oldLeader.Name, other.Name);
+            _network.Heal(other.Name, oldLeader.Name);
         }
 
-        sleeper.Process!.Resume();
+        oldLeader.Process!.Resume();
     }
 
     private void LoseLog(SimulatedNode node)

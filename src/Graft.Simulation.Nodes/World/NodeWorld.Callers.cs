@@ -12,7 +12,8 @@ public sealed partial class NodeWorld
 {
     private static readonly TimeSpan CallSlack = TimeSpan.FromMilliseconds(500);
 
-    // A node measures staleness with its own clock, which drifts relative to that of the node it heard from.
+    // Bounded reads need some tolerance: a node measures staleness with its own clock, which drifts from simulated
+    // time.
     private double ClockSlack => 1 + (3e-6 * _options.DriftMax);
 
     private readonly Callers _callers = new();
@@ -84,15 +85,17 @@ public sealed partial class NodeWorld
 
             if (_settings.Subject?.Converse is not null && random.Chance(DialogueShare))
             {
-                SeededRandom its = random.Fork();
+                SeededRandom clientRandom = random.Fork();
                 process.Start(() =>
                     ConverseAsync(
                         process,
-                        its,
-                        async (query, consistency, patience) =>
-                            await client.QueryAsync(query, consistency, patience, CancellationToken.None),
-                        async (command, patience) => await client.WriteAsync(command, patience, CancellationToken.None),
-                        async (write, patience) => await client.ResolveAsync(write, patience, CancellationToken.None)
+                        clientRandom,
+                        async (query, consistency, callTimeout) =>
+                            await client.QueryAsync(query, consistency, callTimeout, CancellationToken.None),
+                        async (command, callTimeout) =>
+                            await client.WriteAsync(command, callTimeout, CancellationToken.None),
+                        async (write, callTimeout) =>
+                            await client.ResolveAsync(write, callTimeout, CancellationToken.None)
                     )
                 );
                 continue;
@@ -111,7 +114,8 @@ public sealed partial class NodeWorld
                         timeout,
                         async command =>
                             await client.WriteAsync(Fill(command, random), timeout, CancellationToken.None),
-                        async (write, patience) => await client.ResolveAsync(write, patience, CancellationToken.None),
+                        async (write, callTimeout) =>
+                            await client.ResolveAsync(write, callTimeout, CancellationToken.None),
                         random
                     )
                 );
@@ -128,7 +132,7 @@ public sealed partial class NodeWorld
         }
     }
 
-    // Applications call the node that they embed.
+    // Simulates applications that call their embedded node directly.
     private async Task EmbedAsync()
     {
         SeededRandom random = _acts.Fork();
@@ -150,19 +154,23 @@ public sealed partial class NodeWorld
                 TimeSpan.FromMilliseconds(5),
                 random.Chance(500) ? TimeSpan.FromMilliseconds(400) : TimeSpan.FromSeconds(8)
             );
-            SeededRandom own = random.Fork();
+            SeededRandom callRandom = random.Fork();
             if (_settings.Subject?.Converse is not null && random.Chance(DialogueShare))
             {
                 process.Start(() =>
                     ConverseAsync(
                         process,
-                        own,
-                        async (query, consistency, patience) =>
-                            await running.Group().QueryAsync(query, consistency, patience, CancellationToken.None),
-                        async (command, patience) =>
+                        callRandom,
+                        async (query, consistency, callTimeout) =>
+                            await running.Group().QueryAsync(query, consistency, callTimeout, CancellationToken.None),
+                        async (command, callTimeout) =>
                             await running
                                 .Group()
-                                .WriteAsync(command, new WriteOptions { Timeout = patience }, CancellationToken.None),
+                                .WriteAsync(
+                                    command,
+                                    new WriteOptions { Timeout = callTimeout },
+                                    CancellationToken.None
+                                ),
                         resolve: null
                     )
                 );
@@ -179,12 +187,12 @@ public sealed partial class NodeWorld
                             await running
                                 .Group()
                                 .WriteAsync(
-                                    Fill(command, own),
+                                    Fill(command, callRandom),
                                     new WriteOptions { Timeout = timeout },
                                     CancellationToken.None
                                 ),
                         null,
-                        own
+                        callRandom
                     )
                 );
             }
@@ -193,14 +201,14 @@ public sealed partial class NodeWorld
                 ReadConsistency consistency = DrawConsistency(random);
                 process.Start(async () =>
                 {
-                    // A client that watches a value repeats the read as soon as it completes.
+                    // Repeat bounded reads back to back, like a client that polls a value.
                     for (
                         int i = 0;
                         i < (consistency.Kind == ReadConsistencyKind.Bounded ? 4 : 1) && !_callers.AreDone;
                         i++
                     )
                     {
-                        await ReadAsync(process, timeout, consistency, own, async query =>
+                        await ReadAsync(process, timeout, consistency, callRandom, async query =>
                             await running.Group().QueryAsync(query, consistency, timeout, CancellationToken.None)
                         );
                     }
@@ -209,7 +217,7 @@ public sealed partial class NodeWorld
         }
     }
 
-    // Reads are riskiest in the first moments of a leadership, and random calls rarely hit that window.
+    // Stale reads are most likely just after a leader is elected, and random calls rarely hit that window.
     private async Task ReadFromNewLeadersAsync()
     {
         SeededRandom random = _acts.Fork();
@@ -284,7 +292,7 @@ public sealed partial class NodeWorld
             WriteResult result = await write(command);
             Acknowledge(command, result.Index, result.Answer, call.Floor);
             _callers.Served.Add(process.Name);
-            End(call, "done");
+            End(call, "committed");
         }
         catch (RejectedException rejected)
         {
@@ -293,7 +301,7 @@ public sealed partial class NodeWorld
         }
         catch (UnknownOutcomeException unknown)
         {
-            End(call, $"unknown: {unknown.Write} {unknown.Message}");
+            End(call, $"outcome unknown: {unknown.Write} {unknown.Message}");
             var unsettled = new IndeterminateWrite(
                 command,
                 call.Floor,
@@ -310,9 +318,10 @@ public sealed partial class NodeWorld
     }
 
     /// <summary>
-    /// Resolves a write's outcome through the client that made it, or through any node if it was made on a node.
+    /// Resolves a write's outcome through the client that made the write or, for a write made on a node, through any
+    /// node.
     /// </summary>
-    private async Task SettleAsync(SimulatedProcess process, IndeterminateWrite unsettled, TimeSpan patience)
+    private async Task SettleAsync(SimulatedProcess process, IndeterminateWrite unsettled, TimeSpan callTimeout)
     {
         Func<WriteId, TimeSpan, Task<WriteResult>>? resolve = unsettled.Resolve;
         if (process is NodeProcess { Node.Running: { } running })
@@ -325,10 +334,10 @@ public sealed partial class NodeWorld
             return;
         }
 
-        Call call = Begin(process, $"resolve {unsettled.Write}", patience);
+        Call call = Begin(process, $"resolve {unsettled.Write}", callTimeout);
         try
         {
-            WriteResult result = await resolve(unsettled.Write, patience);
+            WriteResult result = await resolve(unsettled.Write, callTimeout);
             Acknowledge(
                 unsettled.Command,
                 result.Index,
@@ -337,36 +346,40 @@ public sealed partial class NodeWorld
             );
             _callers.Unsettled.Remove(unsettled);
             Mark(NodeMark.UnknownWasDone);
-            End(call, "it was done");
+            End(call, "resolved: the write was applied");
         }
         catch (RejectedException rejected)
         {
             _history.Reject(unsettled.Command, rejected.Message);
             _callers.Unsettled.Remove(unsettled);
             Mark(NodeMark.UnknownWasNotDone);
-            End(call, $"it wasn't: {rejected.Message}");
+            End(call, $"resolved: the write was not applied: {rejected.Message}");
         }
         catch (GraftException unknown) when (unknown is UnknownOutcomeException or SessionExpiredException)
         {
-            unsettled.LastAnswer = unknown.Message;
+            unsettled.LastResponse = unknown.Message;
             if (unknown.Message.Contains("has expired", StringComparison.Ordinal))
             {
                 Mark(NodeMark.SessionExpired);
             }
 
-            End(call, $"can't be told: {unknown.Message}");
+            End(call, $"outcome still unknown: {unknown.Message}");
         }
     }
 
-    private void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? answer, int floor)
+    private void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? response, int floor)
     {
-        (ReadOnlyMemory<byte> Own, ReadOnlyMemory<byte> Subjects)? parts = answer is { } whole
+        (ReadOnlyMemory<byte> Own, ReadOnlyMemory<byte> Subjects)? parts = response is { } whole
             ? Subject.Part(whole)
             : null;
         _history.Acknowledge(command, index, parts?.Own, floor);
-        if (_settings.Subject is { } subject && parts is { } told && _history.PositionOf(command) is { } place)
+        if (
+            _settings.Subject is { } subject
+            && parts is { } responseParts
+            && _history.PositionOf(command) is { } position
+        )
         {
-            subject.CheckResponse(_history, place, told.Subjects);
+            subject.CheckResponse(_history, position, responseParts.Subjects);
         }
     }
 
@@ -398,29 +411,29 @@ public sealed partial class NodeWorld
                 consistency.Kind is ReadConsistencyKind.Linearizable or ReadConsistencyKind.Lease
             );
             _settings.Subject?.RecordQuery(length, query, subjects);
-            End(call, "read");
+            End(call, "read succeeded");
         }
         catch (ReadFailedException failed)
         {
-            End(call, $"not read: {failed.Message}");
+            End(call, $"read failed: {failed.Message}");
         }
         catch (RejectedException rejected)
         {
-            End(call, $"not read: {rejected.Message}");
+            End(call, $"read rejected: {rejected.Message}");
         }
         catch (QueryFailedException failed)
             when (_tally.ContainsKey(nameof(NodeFault.DiskError)) || _tally.ContainsKey(nameof(NodeFault.Rot)))
         {
             // The serving node's disk is failing or corrupt. Another node may still succeed.
-            End(call, $"not read: {failed.Message}");
+            End(call, $"read failed: {failed.Message}");
         }
     }
 
-    private Call Begin(SimulatedProcess process, string what, TimeSpan timeout)
+    private Call Begin(SimulatedProcess process, string operation, TimeSpan timeout)
     {
         var call = new Call(
             _callers.NextNumber(),
-            what,
+            operation,
             process,
             _history.Floor,
             _loop.Now,
@@ -428,14 +441,14 @@ public sealed partial class NodeWorld
             process.PausedTicks
         );
         _callers.Open.Add(call.Number, call);
-        Trace(process.Name, $"{call.Number} {what}, {timeout.TotalMilliseconds} ms");
+        Trace(process.Name, $"{call.Number} {operation}, timeout {timeout.TotalMilliseconds} ms");
         return call;
     }
 
-    private void End(Call call, string how)
+    private void End(Call call, string outcome)
     {
         _callers.Open.Remove(call.Number);
-        Trace(call.Process.Name, $"{call.Number} {how}");
+        Trace(call.Process.Name, $"{call.Number} {outcome}");
         CheckInTime(call);
     }
 
@@ -471,7 +484,8 @@ public sealed partial class NodeWorld
             - (call.Process.LateMax.Ticks * 20);
         _history.Require(
             isStopped || late <= 0,
-            $"every call ends by its deadline: {call.Process.Name} {call.Number} {call.What} of {new TimeSpan(call.Begun)} was due at {new TimeSpan(call.Deadline)}"
+            $"every call must complete by its deadline: {call.Process.Name} call {call.Number} ({call.What}) began "
+                + $"at {new TimeSpan(call.Begun)} and was due at {new TimeSpan(call.Deadline)}"
         );
     }
 }

@@ -21,7 +21,7 @@ public sealed partial class NodeWorld
             && Array.TrueForAll(running, node => node!.Group().Leader == leader.Id);
     }
 
-    /// <summary>The machines that aren't retired.</summary>
+    /// <summary>The machines that haven't been shut down permanently.</summary>
     private IEnumerable<SimulatedNode> Members => _nodes.Where(static node => !node.IsRetired);
 
     private SimulatedNode? Leading => _nodes.Find(Leads);
@@ -35,7 +35,7 @@ public sealed partial class NodeWorld
         Members.All(node => node.Kind == MemberKind.Witness || node.Machine?.Length == _history.Length);
 
     /// <summary>
-    /// Resolves all writes with an unknown outcome. That is impossible if the session has expired or the log was
+    /// Resolves all writes with an unknown outcome. A write can't be resolved if its session has expired or the log was
     /// compacted.
     /// </summary>
     private async Task SettleAllAsync()
@@ -44,7 +44,8 @@ public sealed partial class NodeWorld
         {
             foreach (IndeterminateWrite unsettled in _callers.Unsettled.ToArray())
             {
-                // A client that knows no remaining node can't query. Any node can resolve the write from its ID.
+                // A client that knows none of the remaining nodes can't reach the cluster, but any node can resolve the
+                // write by ID.
                 SimulatedProcess? client = i > 0 && !IsAnySeedLeft ? null : unsettled.Client;
                 SimulatedProcess process = client
                     ?? Members.First(static node => node.Kind != MemberKind.Witness).Process!;
@@ -52,7 +53,7 @@ public sealed partial class NodeWorld
             }
 
             await DelayAsync(TimeSpan.FromMilliseconds(1));
-            await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
+            await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
         }
 
         foreach (IndeterminateWrite unsettled in _callers.Unsettled)
@@ -60,7 +61,8 @@ public sealed partial class NodeWorld
             bool canBeLost = unsettled.Write.Session == 0 || _options.SessionLifetime < TimeSpan.FromMinutes(1);
             _history.Require(
                 canBeLost,
-                $"an unknown outcome can be settled: {unsettled.Command} ({unsettled.Write}) got {unsettled.LastAnswer}"
+                $"an unknown outcome must be resolvable: the last response for {unsettled.Command} "
+                    + $"({unsettled.Write}) was: {unsettled.LastResponse}"
             );
         }
     }
@@ -72,15 +74,15 @@ public sealed partial class NodeWorld
             bool isDone = await WriteLastAsync(client, process);
             if (!isDone && !IsAnySeedLeft)
             {
-                // All nodes that the client knew are gone, and it may not have reached them while they knew their
-                // successors. Reconfigure it, as an operator would.
-                (GraftClient told, SimulatedProcess again) = AddClient([
+                // All of the client's seed nodes were removed, possibly before the client learned of their
+                // replacements. Reconfigure the client, as an operator would.
+                (GraftClient newClient, SimulatedProcess newProcess) = AddClient([
                     .. Members.Select(static node => node.Address),
                 ]);
-                isDone = await WriteLastAsync(told, again);
+                isDone = await WriteLastAsync(newClient, newProcess);
             }
 
-            _history.Require(isDone, $"a healed cluster takes a write: {process.Name}'s");
+            _history.Require(isDone, $"a healed cluster must accept writes: the write from {process.Name} failed");
         }
     }
 
@@ -98,7 +100,7 @@ public sealed partial class NodeWorld
             )
         );
         await DelayAsync(TimeSpan.FromMilliseconds(1));
-        await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
+        await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
         return _history.Acknowledged > before;
     }
 
@@ -106,7 +108,8 @@ public sealed partial class NodeWorld
     {
         foreach (SimulatedNode node in Members)
         {
-            // A node occasionally makes brief requests of its own. Anything still pending after many polls is a leak.
+            // A node occasionally makes short internal requests. A request that is still pending after many polls is a
+            // leak.
             GroupStatus[] busy = [];
             for (int i = 0; i < PollsMax && (i == 0 || busy.Length > 0); i++)
             {
@@ -127,20 +130,20 @@ public sealed partial class NodeWorld
                 ];
                 _history.Require(
                     status.Groups.All(static group => group.Halted is null),
-                    $"every state machine goes on: {node.Name} {status.Groups[0].Halted?.Message}"
+                    $"no state machine may remain halted: {node.Name} {status.Groups[0].Halted?.Message}"
                 );
             }
 
             _history.Require(
                 busy.Length == 0,
-                $"nothing is left when nobody waits: {node.Name} has {busy.FirstOrDefault()?.Pending}"
+                $"an idle node must have no pending requests: {node.Name} has {busy.FirstOrDefault()?.Pending}"
             );
         }
     }
 
     /// <summary>
-    /// Checks what gracefully stopped nodes leave behind: intact logs, and snapshots that are byte-identical to other
-    /// nodes' snapshots of the same entry.
+    /// Checks the disks after a graceful shutdown. Logs must be intact, and snapshots of the same entry must be
+    /// byte-identical on all nodes.
     /// </summary>
     private void CompareDisks()
     {
@@ -155,11 +158,12 @@ public sealed partial class NodeWorld
             CheckMembers(node);
             _history.Require(
                 log.State == LogState.Sound,
-                $"a node that stops in order leaves a whole log: {node.Name}'s is {log.State}. {log.Explanation}"
+                $"a graceful shutdown must leave an intact log: the log of {node.Name} is {log.State}. "
+                    + $"{log.Explanation}"
             );
             SnapshotStore store = SnapshotStore.Open(node.Disk, LogTools.Describe(node.Disk).Cluster!.Value, []);
 
-            // A witness has no state, and a tested machine's snapshot bytes are its own concern.
+            // A witness has no state, and a state machine under test need not write byte-identical snapshots.
             foreach (
                 GroupId group in node.Kind == MemberKind.Witness || _settings.Subject is not null
                     ? []
@@ -176,7 +180,8 @@ public sealed partial class NodeWorld
                     {
                         _history.Require(
                             seen[name].Content.AsSpan().SequenceEqual(content),
-                            $"all nodes have the same sessions, addresses and groups with the same state: {node.Name} and {seen[name].Node} differ in {name}"
+                            "snapshots of the same entry must be identical on all nodes, including sessions, "
+                                + $"addresses and groups: {node.Name} and {seen[name].Node} differ for {name}"
                         );
                     }
                 }
@@ -185,11 +190,11 @@ public sealed partial class NodeWorld
     }
 
     /// <summary>Runs a call on a node, in a turn of that node's process.</summary>
-    private static async Task<T> InvokeOnAsync<T>(SimulatedNode node, Func<GraftNode, Task<T>> ask)
+    private static async Task<T> InvokeOnAsync<T>(SimulatedNode node, Func<GraftNode, Task<T>> call)
     {
-        var asked = new TaskCompletionSource<T>();
-        node.Process!.Start(async () => asked.SetResult(await ask(node.Running!)));
-        return await asked.Task;
+        var completion = new TaskCompletionSource<T>();
+        node.Process!.Start(async () => completion.SetResult(await call(node.Running!)));
+        return await completion.Task;
     }
 
     private async Task StopAllAsync()
@@ -215,13 +220,13 @@ public sealed partial class NodeWorld
                 await TakeSnapshotAsync(node, node.Running!);
                 isDone = true;
             });
-            await UntilAsync(() => isDone || node.Running is null, $"{node.Name} has taken its last snapshot");
+            await UntilAsync(() => isDone || node.Running is null, $"{node.Name} must take its final snapshot");
         }
 
         foreach (SimulatedNode node in Members.ToArray())
         {
-            // A node that reads its whole log for a snapshot may hit corruption there, and be restarting.
-            await UntilAsync(() => node.Running is not null, $"{node.Name} is up to be stopped");
+            // A node that read its whole log for the snapshot may have found corruption, and may now be restarting.
+            await UntilAsync(() => node.Running is not null, $"{node.Name} must be running before the final shutdown");
             var stopped = new TaskCompletionSource();
             node.Process!.Start(() => StopAsync(node, stopped.SetResult));
             await stopped.Task;
@@ -230,7 +235,7 @@ public sealed partial class NodeWorld
         await DelayAsync(TimeSpan.FromSeconds(1));
         _history.Require(
             _network.OpenConnections == 0,
-            $"whoever stops closes its connections: {_network.OpenConnections} are open"
+            $"stopped nodes and clients must close their connections: {_network.OpenConnections} are still open"
         );
     }
 
@@ -238,14 +243,17 @@ public sealed partial class NodeWorld
         string.Join("; ", _nodes.Select(DescribeNode))
         + string.Create(
             CultureInfo.InvariantCulture,
-            $"; {_history.Length} applied; {_callers.Open.Count} calls: {string.Join(' ', _callers.Open.Values.Take(3).Select(static call => call.What))}"
+            $"; {_history.Length} commands applied; {_callers.Open.Count} open calls: "
+                + $"{string.Join(' ', _callers.Open.Values.Take(3).Select(static call => call.What))}"
         );
 
     private static string DescribeNode(SimulatedNode node) =>
         node.Running is { } running
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"{node.Name} {(running.Group().IsLeader ? "leads" : $"follows {running.Group().Leader}")}, applied {running.Group().Applied}, {node.Machine?.Length}, {running.Group().Members}"
+                $"{node.Name} {(running.Group().IsLeader ? "is leader" : $"follows {running.Group().Leader}")}, "
+                    + $"applied {running.Group().Applied}, {node.Machine?.Length} commands, members "
+                    + $"{running.Group().Members}"
             )
             : $"{node.Name} {(node.IsRetired ? "retired" : node.State)}";
 }

@@ -4,35 +4,38 @@ using Graft.Consensus;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// <content>Clients that make several queries before they write, for tested machines that define them.</content>
+/// <content>
+/// Multi-step clients, which make several queries before they write. Used only if the state machine under test defines
+/// such a client.
+/// </content>
 /// </summary>
 public sealed partial class NodeWorld
 {
-    // Per thousand calls.
+    // The number of calls per thousand that start a multi-step client.
     private const int DialogueShare = 400;
 
-    // Generous, because each call within it has its own deadline.
+    // The timeout for all steps together. Generous, because each step has its own deadline.
     private static readonly TimeSpan DialogueTime = TimeSpan.FromMinutes(5);
 
     private async Task ConverseAsync(
         SimulatedProcess process,
         SeededRandom random,
-        Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> ask,
+        Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> runQuery,
         Func<ReadOnlyMemory<byte>, TimeSpan, Task<WriteResult>> write,
         Func<WriteId, TimeSpan, Task<WriteResult>>? resolve
     )
     {
-        Call whole = Begin(process, "dialogue", DialogueTime);
+        Call whole = Begin(process, "multi-step operation", DialogueTime);
         await _settings.Subject!.Converse!(
             new MultiStepClient(
                 random,
-                (query, consistency) => QueryWithinAsync(process, DrawTimeout(random), consistency, query, ask),
+                (query, consistency) => QueryWithinAsync(process, DrawTimeout(random), consistency, query, runQuery),
                 (command, name) => WriteWithinAsync(process, random, command, name, write, resolve),
                 time => _callers.AreDone ? Task.CompletedTask : Task.Delay(time, process.Time, CancellationToken.None),
                 Mark
             )
         );
-        End(whole, "is over");
+        End(whole, "completed");
     }
 
     private static TimeSpan DrawTimeout(SeededRandom random) =>
@@ -43,14 +46,14 @@ public sealed partial class NodeWorld
         TimeSpan timeout,
         ReadConsistency consistency,
         ReadOnlyMemory<byte> query,
-        Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> ask
+        Func<ReadOnlyMemory<byte>, ReadConsistency, TimeSpan, Task<QueryResult>> runQuery
     )
     {
         bool isLinearizable = consistency.Kind == ReadConsistencyKind.Linearizable;
-        Call call = Begin(process, $"asks within a dialogue, {consistency}", timeout);
+        Call call = Begin(process, $"query in a multi-step operation, {consistency}", timeout);
         try
         {
-            QueryResult result = await ask(query, consistency, timeout);
+            QueryResult result = await runQuery(query, consistency, timeout);
             (ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> subjects) = Subject.Part(result.Answer);
             int length = _history.Read(
                 $"{process.Name} {call.Number} {consistency}",
@@ -58,12 +61,12 @@ public sealed partial class NodeWorld
                 isLinearizable ? call.Floor : 0,
                 isLinearizable
             );
-            End(call, "was answered");
+            End(call, "query succeeded");
             return (result with { Answer = subjects }, length);
         }
         catch (GraftException failed)
         {
-            End(call, $"wasn't answered: {failed.GetType().Name}: {failed.Message}");
+            End(call, $"query failed: {failed.GetType().Name}: {failed.Message}");
             throw;
         }
     }
@@ -72,7 +75,7 @@ public sealed partial class NodeWorld
         SimulatedProcess process,
         SeededRandom random,
         ReadOnlyMemory<byte> command,
-        Action<string> noteName,
+        Action<string> recordName,
         Func<ReadOnlyMemory<byte>, TimeSpan, Task<WriteResult>> write,
         Func<WriteId, TimeSpan, Task<WriteResult>>? resolve
     )
@@ -91,7 +94,7 @@ public sealed partial class NodeWorld
             timeout,
             async name =>
             {
-                noteName(name);
+                recordName(name);
                 try
                 {
                     return result = await write(Subject.Name(name, command), timeout);
@@ -109,7 +112,7 @@ public sealed partial class NodeWorld
         return result with { Answer = Subject.Part(result.Answer).Answer };
     }
 
-    // Random faults rarely hit the window between a write and its response.
+    // Disrupts the leader during a write. Random faults rarely hit the window between a write and the response.
     private async Task DisturbWriteAsync(SeededRandom random)
     {
         await DelayAsync(random.Next(TimeSpan.Zero, (_options.Network.LatencyMax * 4) + TimeSpan.FromMilliseconds(2)));

@@ -14,7 +14,7 @@ public sealed partial class NodeWorld
 
     private void FailDisk(SimulatedNode node)
     {
-        Trace(node.Name, "its disk will fail in a call");
+        Trace(node.Name, "a future disk call will fail");
         node.Disk.FailCall(_faults.Next(1, 200));
     }
 
@@ -24,7 +24,7 @@ public sealed partial class NodeWorld
         TimeSpan length = Around(_faults, TimeSpan.FromSeconds(4));
         disk.QuotaBytes = disk.UsedBytes + (_faults.Chance(500) ? 0 : _faults.Next(0, (int)_options.SegmentBytes));
         node.HasFilled = true;
-        Trace(node.Name, $"its disk is full for {length.TotalMilliseconds} ms");
+        Trace(node.Name, $"disk is full for {length.TotalMilliseconds} ms");
         _loop.Root.Start(async () =>
         {
             await DelayAsync(length);
@@ -34,7 +34,7 @@ public sealed partial class NodeWorld
 
     private void StallDisk(SimulatedNode node, TimeSpan length)
     {
-        Trace(node.Name, $"its disk stalls for {length.TotalMilliseconds} ms");
+        Trace(node.Name, $"disk stalls for {length.TotalMilliseconds} ms");
         node.StalledUntil = _loop.Now + length.Ticks;
     }
 
@@ -51,8 +51,8 @@ public sealed partial class NodeWorld
             return;
         }
 
-        // Target data that matters: spare files are written before they are read, and most of a segment after its head
-        // is empty.
+        // Target data that matters: spare files are written before they are read, and the unused end of a segment is
+        // empty.
         string[] files =
         [
             .. disk.VisibleFiles.Where(static file =>
@@ -73,7 +73,7 @@ public sealed partial class NodeWorld
 
         int end = Array.FindLastIndex(bytes, static each => each != 0) + 1;
         long at = _faults.Next(0, Math.Max(1, end) - 1);
-        Trace(node.Name, $"its disk rots in {file} at {at}");
+        Trace(node.Name, $"disk is corrupted in {file} at offset {at}");
         switch (_faults.Next(0, 2))
         {
             case 0:
@@ -96,7 +96,7 @@ public sealed partial class NodeWorld
         {
             if (subject.DrawRot!(file, node.Disk.ReadVisible(file), _faults) is { } at)
             {
-                Trace(node.Name, $"its disk rots in {file} at {at}");
+                Trace(node.Name, $"disk is corrupted in {file} at offset {at}");
                 node.Disk.LoseSector(file, at, LostSectorContent.Zeros);
                 node.IsCorrupted = true;
                 subject.CorruptNodes.Add(node.Name);
@@ -107,8 +107,8 @@ public sealed partial class NodeWorld
     }
 
     /// <summary>
-    /// Has corrupted nodes check their state, as an operator would. A corrupt state is discarded on the next write and
-    /// restored from other nodes.
+    /// Runs an integrity check on each corrupted node, as an operator would. A corrupt state is discarded on the next
+    /// write and restored from other nodes.
     /// </summary>
     private async Task RepairStatesAsync(Subject subject)
     {
@@ -118,7 +118,7 @@ public sealed partial class NodeWorld
             GraftNode running = node.Running!;
             node.Process!.Start(() => TakeSnapshotAsync(node, running));
             await DelayAsync(TimeSpan.FromSeconds(5));
-            await UntilAsync(() => node.Running is not null, $"{node.Name} is up again");
+            await UntilAsync(() => node.Running is not null, $"{node.Name} must be running again");
         }
 
         subject.CorruptNodes.Clear();
@@ -135,8 +135,8 @@ public sealed partial class NodeWorld
     }
 
     /// <summary>
-    /// Whether an exception is a legitimate reason for a node to exit, because its disk failed, was full at startup or
-    /// is corrupt. The operator restarts it.
+    /// Whether an exception is a legitimate reason for a node to exit: the disk failed, was full at startup or is
+    /// corrupt. The simulated operator then restarts the node.
     /// </summary>
     private static bool IsExpectedDiskError(SimulatedNode node, Exception failure)
     {
@@ -169,9 +169,9 @@ public sealed partial class NodeWorld
     }
 
     /// <summary>Replaces a disk whose node identity is lost. The machine joins as a new node.</summary>
-    private void ReplaceDisk(SimulatedNode node, string why)
+    private void ReplaceDisk(SimulatedNode node, string reason)
     {
-        Trace(node.Name, $"gets a new disk: {why}");
+        Trace(node.Name, $"gets a new disk: {reason}");
         node.Disk = new SimulatedDisk(_seeds.Fork());
         node.Stored = node.Stored is null ? null : new StoredState(_seeds.Fork());
         (node.Id, node.IsCorrupted, node.FailuresSeen, node.Copy) = (null, false, 0, null);
@@ -179,21 +179,21 @@ public sealed partial class NodeWorld
         Mark(NodeMark.DiskReplaced);
     }
 
-    // A reliable disk must lose nothing, whatever a crash interrupted.
-    private void CheckNotes(SimulatedNode node, GraftNode started)
+    // Checks the node's startup notes. With a healthy disk, no crash may cause lost log entries.
+    private void CheckStartupNotes(SimulatedNode node, GraftNode started)
     {
         foreach (string note in started.Notes)
         {
-            Trace(node.Name, $"notes: {note}");
+            Trace(node.Name, $"startup note: {note}");
         }
 
-        bool isSound = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
+        bool isDiskHealthy = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
         string? damage = started.Notes.FirstOrDefault(static note =>
             note.Contains("are lost here", StringComparison.Ordinal)
         );
         _history.Require(
-            !isSound || damage is null,
-            $"a node loses nothing on a sound disk: {node.Name} says: {damage}"
+            !isDiskHealthy || damage is null,
+            $"a node with a healthy disk must not lose entries: {node.Name} reports: {damage}"
         );
         if (damage is not null)
         {
@@ -201,8 +201,8 @@ public sealed partial class NodeWorld
         }
     }
 
-    // Only one configuration that a snapshot may name exists per index. A different one must have come from the
-    // uncommitted part of a log (E13).
+    // All snapshots must record the same configuration for a given index. A different configuration can only have come
+    // from the uncommitted part of a log (E13).
     private void CheckMembers(SimulatedNode node)
     {
         SimulatedDisk disk = node.Disk.Fork();
@@ -214,16 +214,17 @@ public sealed partial class NodeWorld
             try
             {
                 SnapshotDescription found = SnapshotTools.Describe(disk, file);
-                string place = $"{found.Group} at {found.Snapshot.MembershipIndex}";
+                string key = $"{found.Group} at {found.Snapshot.MembershipIndex}";
                 string members = $"{found.Snapshot.Membership}";
                 _history.Require(
-                    _memberships.TryAdd(place, members) || _memberships[place] == members,
-                    $"snapshots agree on who belongs to a group: {node.Name}'s {file} says {members} of {place}, and another one {_memberships[place]}"
+                    _memberships.TryAdd(key, members) || _memberships[key] == members,
+                    $"snapshots must agree on a group's membership: for {key}, {file} on {node.Name} has {members}, "
+                        + $"but another snapshot has {_memberships[key]}"
                 );
             }
             catch (Exception unreadable) when (unreadable is SnapshotException or DiskException)
             {
-                // The disk is corrupt. Startup reports how it handles that.
+                // The snapshot is corrupt. The node's handling of that case is checked at startup.
             }
         }
     }

@@ -7,7 +7,7 @@ public sealed partial class NodeWorld
 {
     private readonly SeededRandom _faultSeeds;
 
-    // Each fault has its own random stream, so that omitting one doesn't change the others.
+    // Each fault has a separate random stream, so that omitting one fault doesn't change the others.
     private SeededRandom _faults;
     private int _faultsDrawn;
 
@@ -71,12 +71,12 @@ public sealed partial class NodeWorld
                 break;
             case NodeFault.Reset:
                 string other = PickHost();
-                Trace(node.Name, $"is reset from {other}");
+                Trace(node.Name, $"connections to {other} are reset");
                 _network.Reset(node.Name, other);
                 break;
             case NodeFault.HalfOpen:
                 string unaware = PickHost();
-                Trace(node.Name, $"has forgotten its connections to {unaware}");
+                Trace(node.Name, $"silently drops its connections to {unaware}, leaving them half-open");
                 _network.Forget(node.Name, unaware);
                 break;
             case NodeFault.Clog:
@@ -127,7 +127,7 @@ public sealed partial class NodeWorld
             case NodeFault.WallJump:
                 TimeSpan error = _faults.Next(TimeSpan.Zero, TimeSpan.FromMinutes(30)) - TimeSpan.FromMinutes(10);
                 node.WallError += error;
-                Trace(node.Name, $"its wall clock jumps by {error}");
+                Trace(node.Name, $"wall clock jumps by {error}");
                 if (node.Process is { } process)
                 {
                     process.Time.WallError = node.WallError;
@@ -143,8 +143,8 @@ public sealed partial class NodeWorld
             case NodeFault.Remove
             or NodeFault.Promote
             or NodeFault.Demote
-            or NodeFault.Replace when node.Running is { } asked:
-                ChangeMembers(fault, node, asked);
+            or NodeFault.Replace when node.Running is { } running:
+                ChangeMembers(fault, node, running);
                 break;
             default:
                 return;
@@ -164,12 +164,12 @@ public sealed partial class NodeWorld
 
     private void Restart(SimulatedNode node)
     {
-        int life = node.StartCount;
+        int incarnation = node.StartCount;
         TimeSpan downFor = Around(_faults, TimeSpan.FromMilliseconds(500));
         node.Process!.Start(() => StopAsync(node, () => _loop.Root.Start(async () =>
                 {
                     await DelayAsync(downFor);
-                    StartAgain(node, life);
+                    StartAgain(node, incarnation);
                 })));
     }
 
@@ -197,42 +197,43 @@ public sealed partial class NodeWorld
             return;
         }
 
-        bool isThere = isBothWays || _faults.Chance(500);
+        bool isOutbound = isBothWays || _faults.Chance(500);
         TimeSpan length = Around(_faults, TimeSpan.FromSeconds(1));
         Trace(
             a,
-            $"is cut {(isBothWays ? "from" : isThere ? "to" : "as heard from")} {b} for {length.TotalMilliseconds} ms"
+            $"{(isBothWays ? "is partitioned from" : isOutbound ? "can't send to" : "can't receive from")} {b} for "
+                + $"{length.TotalMilliseconds} ms"
         );
-        List<(string, string)> ways = [];
-        if (isThere)
+        List<(string, string)> links = [];
+        if (isOutbound)
         {
-            ways.Add((a, b));
+            links.Add((a, b));
         }
 
-        if (isBothWays || !isThere)
+        if (isBothWays || !isOutbound)
         {
-            ways.Add((b, a));
+            links.Add((b, a));
         }
 
-        Cut(ways, length);
+        Cut(links, length);
     }
 
     private void Isolate(SimulatedNode node, TimeSpan length)
     {
         Trace(node.Name, $"is isolated for {length.TotalMilliseconds} ms");
-        List<(string, string)> ways = [];
+        List<(string, string)> links = [];
         foreach (SimulatedNode other in _nodes.Where(other => other != node))
         {
-            ways.Add((node.Name, other.Name));
-            ways.Add((other.Name, node.Name));
+            links.Add((node.Name, other.Name));
+            links.Add((other.Name, node.Name));
         }
 
-        Cut(ways, length);
+        Cut(links, length);
     }
 
-    private void Cut(List<(string From, string Target)> ways, TimeSpan length)
+    private void Cut(List<(string From, string Target)> links, TimeSpan length)
     {
-        foreach ((string from, string target) in ways)
+        foreach ((string from, string target) in links)
         {
             _network.Cut(from, target);
         }
@@ -240,7 +241,7 @@ public sealed partial class NodeWorld
         _loop.Root.Start(async () =>
         {
             await DelayAsync(length);
-            foreach ((string from, string target) in ways)
+            foreach ((string from, string target) in links)
             {
                 _network.Heal(from, target);
             }
@@ -249,27 +250,27 @@ public sealed partial class NodeWorld
 
     private void Clog(string from, string target, TimeSpan length)
     {
-        Trace(from, $"is clogged to {target} for {length.TotalMilliseconds} ms");
+        Trace(from, $"traffic to {target} is held back for {length.TotalMilliseconds} ms");
         _network.Clog(from, target, length);
     }
 
     private async Task TransferAsync(SimulatedNode node, GraftNode leader)
     {
-        Trace(node.Name, "hands leadership over");
+        Trace(node.Name, "starts a leadership transfer");
         try
         {
             TransferResult result = await leader.Group().TransferLeadershipAsync();
-            Trace(node.Name, $"handed over: {result}");
+            Trace(node.Name, $"leadership transfer finished: {result}");
             Mark(NodeMark.HandedOver);
         }
-        catch (RejectedException refused)
+        catch (RejectedException rejected)
         {
-            Trace(node.Name, $"keeps leadership: {refused.Message}");
+            Trace(node.Name, $"leadership transfer rejected: {rejected.Message}");
         }
         catch (UnknownOutcomeException unknown)
         {
             // Another node had become leader, received the request and didn't respond.
-            Trace(node.Name, $"doesn't know who leads: {unknown.Message}");
+            Trace(node.Name, $"leadership transfer outcome unknown: {unknown.Message}");
         }
     }
 
@@ -280,12 +281,16 @@ public sealed partial class NodeWorld
             TimeSpan.Zero,
             TimeSpan.FromTicks(Math.Min(_options.SessionLifetime.Ticks * 2, TimeSpan.FromSeconds(10).Ticks))
         );
-        bool isHeard = _faults.Chance(400);
-        Trace(client, $"{(isHeard ? "hears" : "reaches")} nobody for {length.TotalMilliseconds} ms");
+        bool canSend = _faults.Chance(400);
+        Trace(
+            client,
+            $"{(canSend ? "can't receive from any node" : "is partitioned from all nodes")} for "
+                + $"{length.TotalMilliseconds} ms"
+        );
         Cut(
             [
                 .. _nodes.SelectMany(node =>
-                    isHeard
+                    canSend
                         ? new (string, string)[] { (node.Name, client) }
                         : [(node.Name, client), (client, node.Name)]
                 ),

@@ -4,8 +4,10 @@ using Graft.Consensus;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// <content>Additional groups: one that every caller requests, and others that are created once, used, and possibly
-/// deleted.</content>
+/// <content>
+/// Additional Raft groups. Every caller tries to create the second group. The other groups are created once, used, and
+/// possibly deleted.
+/// </content>
 /// </summary>
 public sealed partial class NodeWorld
 {
@@ -70,12 +72,12 @@ public sealed partial class NodeWorld
         {
             GraftGroup created = await running.CreateGroupAsync(group.Id, timeout, CancellationToken.None);
             group.IsCreated = true;
-            End(creation, "it's there");
+            End(creation, "created");
             return created;
         }
         catch (GraftException failure)
         {
-            End(creation, $"not known to be there: {failure.Message}");
+            End(creation, $"creation not confirmed: {failure.Message}");
             return null;
         }
     }
@@ -101,20 +103,20 @@ public sealed partial class NodeWorld
         try
         {
             await running.DeleteGroupAsync(group.Id, timeout, CancellationToken.None);
-            End(deletion, "it's gone");
+            End(deletion, "deleted");
             return true;
         }
         catch (GraftException failure)
         {
-            End(deletion, $"not known to be gone: {failure.Message}");
+            End(deletion, $"deletion not confirmed: {failure.Message}");
             return false;
         }
     }
 
     private async Task WriteOtherAsync(SimulatedProcess process, GraftNode running, OtherGroup group, TimeSpan timeout)
     {
-        // Every caller creates the second group repeatedly. The others are created once, so a node that was down must
-        // learn of them on its own.
+        // Every caller creates the second group repeatedly. The other groups are created once, so a node that was down
+        // must discover them without a caller's help.
         GraftGroup? used =
             group.Id == Second ? await CreateOtherAsync(process, running, group, timeout) : Find(running, group);
         if (used is null)
@@ -134,7 +136,7 @@ public sealed partial class NodeWorld
                 CancellationToken.None
             );
             group.History.Acknowledge(command, result.Index, result.Answer, floor);
-            End(call, "done");
+            End(call, "committed");
         }
         catch (RejectedException rejected)
         {
@@ -143,7 +145,7 @@ public sealed partial class NodeWorld
         }
         catch (UnknownOutcomeException unknown)
         {
-            End(call, $"unknown: {unknown.Write} {unknown.Message}");
+            End(call, $"outcome unknown: {unknown.Write} {unknown.Message}");
         }
     }
 
@@ -165,11 +167,11 @@ public sealed partial class NodeWorld
                 CancellationToken.None
             );
             group.History.Read($"{process.Name} {call.Number} of {group.Id}", result.Answer, floor, isKnown: true);
-            End(call, "read");
+            End(call, "read succeeded");
         }
         catch (GraftException failed)
         {
-            End(call, $"not read: {failed.Message}");
+            End(call, $"read failed: {failed.Message}");
         }
     }
 
@@ -194,27 +196,29 @@ public sealed partial class NodeWorld
     {
         foreach (OtherGroup group in _others.Values)
         {
-            SimulatedNode asked = Members.First(static node => node.Kind != MemberKind.Witness);
+            SimulatedNode coordinator = Members.First(static node => node.Kind != MemberKind.Witness);
             bool isSettled = false;
             for (int i = 0; i < SettleAttempts && !isSettled; i++)
             {
-                isSettled = await InvokeOnAsync(asked, async running =>
+                isSettled = await InvokeOnAsync(coordinator, async running =>
                     group.IsDeleting
-                        ? await DeleteOtherAsync(asked.Process!, running, group)
+                        ? await DeleteOtherAsync(coordinator.Process!, running, group)
                         : !group.IsCreated
-                            || await CreateOtherAsync(asked.Process!, running, group, TimeSpan.FromSeconds(8))
+                            || await CreateOtherAsync(coordinator.Process!, running, group, TimeSpan.FromSeconds(8))
                                 is not null
                 );
             }
 
-            _history.Require(isSettled, $"a healed cluster creates and deletes groups: {group.Id}");
+            _history.Require(isSettled, $"a healed cluster must be able to create and delete groups: {group.Id}");
             Trace(
                 "world",
-                $"{group.Id} has {group.History.Length} commands: {string.Join("; ", Members.Select(node => DescribeGroup(node, group)))}"
+                $"{group.Id} has {group.History.Length} commands: "
+                    + $"{string.Join("; ", Members.Select(node => DescribeGroup(node, group)))}"
             );
             await UntilAsync(
                 () => HasSettled(group),
-                $"all nodes {(group.IsDeleting ? $"have heard that {group.Id} is gone" : $"have the state of {group.Id}")}"
+                "all nodes must "
+                    + $"{(group.IsDeleting ? $"learn that {group.Id} was deleted" : $"have the state of {group.Id}")}"
             );
             if (group is { IsDeleting: true, History.Length: > 0 })
             {
@@ -225,8 +229,11 @@ public sealed partial class NodeWorld
 
     private static string DescribeGroup(SimulatedNode node, OtherGroup group) =>
         node.Running is { } running && Find(running, group) is { } found
-            ? $"{node.Name} {(found.IsLeader ? "leads" : $"follows {found.Leader}")}, applied {found.Applied}, {(node.OtherMachines.TryGetValue(group.Id, out ListMachine? machine) ? machine.Length : -1)}, {found.Members}"
-            : $"{node.Name} hasn't it";
+            ? $"{node.Name} {(found.IsLeader ? "is leader" : $"follows {found.Leader}")}, applied "
+                + $"{found.Applied}, "
+                + $"{(node.OtherMachines.TryGetValue(group.Id, out ListMachine? machine) ? machine.Length : -1)} "
+                + $"commands, members {found.Members}"
+            : $"{node.Name} is down or doesn't have the group";
 
     /// <summary>Whether the cluster has a group, according to any running node.</summary>
     private bool Exists(OtherGroup group) =>

@@ -10,35 +10,39 @@ public sealed partial class NodeWorld
 {
     private async Task TakeSnapshotAsync(SimulatedNode node, GraftNode running)
     {
-        Trace(node.Name, "is to take a snapshot");
+        Trace(node.Name, "is asked to take a snapshot");
         try
         {
-            Trace(node.Name, $"took one up to {await running.Group().TakeSnapshotAsync()}");
+            Trace(node.Name, $"took a snapshot up to {await running.Group().TakeSnapshotAsync()}");
         }
 #pragma warning disable CA1031 // Errors such as a full disk only fail this request.
-        catch (Exception refused)
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
-            Trace(node.Name, $"took none: {refused.Message}");
+            Trace(node.Name, $"snapshot failed: {exception.Message}");
         }
     }
 
-    // The returning node must replace its data with a snapshot while it replays its own log, serves calls and possibly
-    // dies.
+    // Makes a node fall behind the other nodes' compacted logs. On return, the node must install a snapshot while
+    // replaying its own log and serving calls, and may crash meanwhile.
     private void Overtake(SimulatedNode node)
     {
         SeededRandom random = _faults;
         TimeSpan length = Around(random, TimeSpan.FromSeconds(2));
-        (string, string)[] toIt = [.. _nodes.Where(other => other != node).Select(other => (other.Name, node.Name))];
+        (string, string)[] inboundLinks =
+        [
+            .. _nodes.Where(other => other != node).Select(other => (other.Name, node.Name)),
+        ];
         if (random.Chance(400))
         {
             End(node, isPowerLost: random.Chance(500), length);
         }
         else
         {
-            // The node still sends but can't receive, so the next leader may commit its entries without it knowing.
-            Trace(node.Name, $"hears nobody for {length.TotalMilliseconds} ms");
-            Cut([.. toIt], length);
+            // The node can send but not receive, so the next leader may commit this node's entries without its
+            // knowledge.
+            Trace(node.Name, $"can't receive from any node for {length.TotalMilliseconds} ms");
+            Cut([.. inboundLinks], length);
         }
 
         _loop.Root.Start(async () =>
@@ -58,7 +62,8 @@ public sealed partial class NodeWorld
         });
     }
 
-    // Each isolated leader's uncommitted entries conflict with those that its successor appends at the same indexes.
+    // Isolates several leaders in a row. Each isolated leader's uncommitted entries conflict with those that the next
+    // leader appends at the same indexes.
     private void Topple()
     {
         SeededRandom random = _faults;
@@ -94,7 +99,8 @@ public sealed partial class NodeWorld
         });
     }
 
-    // Some nodes go down, and when they return, almost none of the members that they knew remain.
+    // Replaces the membership while some nodes are down. When they return, almost none of the members that they knew
+    // remain.
     private void TurnOver()
     {
         SeededRandom random = _faults;
@@ -121,12 +127,12 @@ public sealed partial class NodeWorld
             {
                 await DelayAsync(TimeSpan.FromSeconds(1));
                 if (
-                    Array.Find(incoming, static node => node.Running is not null) is { Running: { } asked } at
+                    Array.Find(incoming, static node => node.Running is not null) is { Running: { } running } at
                     && Array.TrueForAll(incoming, static node => node.Running is not null)
                 )
                 {
                     var request = new MembersRequest(change) { StopRemoved = random.Chance(300) };
-                    at.Process!.Start(() => ChangeMembersAsync(at, asked, old[0], request));
+                    at.Process!.Start(() => ChangeMembersAsync(at, running, old[0], request));
                     await DelayAsync(TimeSpan.FromSeconds(2));
                 }
             }

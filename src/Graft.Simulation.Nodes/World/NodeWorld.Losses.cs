@@ -5,13 +5,15 @@ using Graft.Simulation.Disks;
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
-/// <content>The third phase: machines lose their data one at a time and are repaired by the others. Then some go down,
-/// and the rest must suffice.</content>
+/// <content>
+/// The third phase: machines lose their data one at a time and recover from the other nodes. Then a minority goes down,
+/// and the remaining nodes must keep serving requests.
+/// </content>
 /// </summary>
 public sealed partial class NodeWorld
 {
     private static readonly NodeLoss[] Losses = Enum.GetValues<NodeLoss>();
-    private static readonly TimeSpan SpaceNoticed = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FreeSpaceDetectionTime = TimeSpan.FromSeconds(2);
 
     private readonly SeededRandom _losses;
 
@@ -22,7 +24,7 @@ public sealed partial class NodeWorld
             return;
         }
 
-        Trace("world", "the third act");
+        Trace("world", "phase 3: machines lose data one at a time");
         _faults = _losses;
         foreach (SimulatedNode node in Members.Where(_ => _losses.Chance(500)))
         {
@@ -46,7 +48,7 @@ public sealed partial class NodeWorld
                 await BeginGroupAsync();
             }
 
-            await DoWithoutSomeAsync();
+            await RunWithMinorityDownAsync();
         }
     }
 
@@ -59,19 +61,19 @@ public sealed partial class NodeWorld
         ];
 
     /// <summary>Whether these nodes form a majority, and include a voter that stores state.</summary>
-    private bool Suffice(SimulatedNode[] some) =>
+    private bool Suffice(SimulatedNode[] nodes) =>
         Leading?.Running?.Group().Members is { } members
-        && IsMajority(members, some)
-        && Array.Exists(some, node => node.Kind != MemberKind.Witness && members.IsVoter(node.Id!.Value));
+        && IsMajority(members, nodes)
+        && Array.Exists(nodes, node => node.Kind != MemberKind.Witness && members.IsVoter(node.Id!.Value));
 
     /// <summary>Whether these nodes also form a majority in every other group.</summary>
     /// <remarks>Those groups may have fewer voters than the first group.</remarks>
-    private bool SufficeInOtherGroups(SimulatedNode[] some) =>
+    private bool SufficeInOtherGroups(SimulatedNode[] nodes) =>
         _others.Values.All(group =>
-            some.All(node =>
+            nodes.All(node =>
                 node.Running is not { } running
                 || Find(running, group) is not { Members: { Members.IsEmpty: false } members }
-                || IsMajority(members, some)
+                || IsMajority(members, nodes)
             )
         );
 
@@ -81,7 +83,9 @@ public sealed partial class NodeWorld
         && members.Members.ToArray().Count(static member => member is { Role: MemberRole.Voter, IsWitness: true })
             <= (members.IncomingVoters.Length - 1) / 2;
 
-    /// <summary>Takes a machine down, makes it lose data, restarts it and waits until it is fully repaired.</summary>
+    /// <summary>
+    /// Takes a machine down, destroys some of its data, restarts the machine and waits for full recovery.
+    /// </summary>
     private async Task LoseAsync(SimulatedNode node, NodeLoss loss)
     {
         loss = loss == NodeLoss.Present && node.Copy is null ? NodeLoss.Log : loss;
@@ -93,8 +97,8 @@ public sealed partial class NodeWorld
         Damage(node, loss);
         await DelayAsync(Around(_losses, TimeSpan.FromSeconds(1)));
 
-        // A cluster may not accept another witness until the lost one is removed, and may need a new voter before it
-        // can remove one.
+        // A cluster may reject a new witness until the lost witness is removed. Conversely, a new voter may have to
+        // join before the lost voter can be removed.
         bool isRemovedFirst =
             node.Id is null && (node.Kind == MemberKind.Witness || (_losses.Chance(500) && CanSpareVoter()));
         if (isRemovedFirst)
@@ -105,16 +109,19 @@ public sealed partial class NodeWorld
         StartAgain(node, node.StartCount);
         if (!isRemovedFirst && node.Kind == MemberKind.Witness)
         {
-            // The node may only discover at startup that its directory is unusable.
-            await UntilAsync(() => node.Id is null || IsWhole(), $"{node.Name} has all again, or a new disk");
+            // The node may not discover until startup that the data directory is unusable.
+            await UntilAsync(
+                () => node.Id is null || HasRecovered(),
+                $"{node.Name} must recover all data or get a new disk"
+            );
             isRemovedFirst = node.Id is null;
             await (isRemovedFirst ? RemoveLostAsync(before) : Task.CompletedTask);
         }
 
-        await UntilAsync(IsWhole, $"{node.Name} has all again");
+        await UntilAsync(HasRecovered, $"{node.Name} must recover all data");
         _history.Require(
             !isOutdated || node.Id != before,
-            $"a node refuses a directory that is an older copy: {node.Name}"
+            $"a node must reject an outdated copy of its data directory: {node.Name}"
         );
         if (node.Id != before && !isRemovedFirst)
         {
@@ -129,10 +136,10 @@ public sealed partial class NodeWorld
         // The repair must become permanent even without further writes.
         await DelayAsync(TimeSpan.FromSeconds(2) + Around(_losses, TimeSpan.FromSeconds(20)));
         node.IsCorrupted = false;
-        Trace(node.Name, "is whole again");
+        Trace(node.Name, "has fully recovered");
         Mark(NodeMark.LossHealed);
 
-        bool IsWhole() => node.Running is not null && HasLeader() && HasConvergedInAll();
+        bool HasRecovered() => node.Running is not null && HasLeader() && HasConvergedInAll();
     }
 
     private void Damage(SimulatedNode node, NodeLoss loss)
@@ -160,24 +167,24 @@ public sealed partial class NodeWorld
                 {
                     int end = Array.FindLastIndex(disk.ReadVisible(newest), static each => each != 0);
                     long at = _losses.Next(0, Math.Max(0, end));
-                    Trace(node.Name, $"its disk rots in {newest} at {at}");
+                    Trace(node.Name, $"disk is corrupted in {newest} at offset {at}");
                     disk.LoseSector(newest, at, LostSectorContent.Zeros);
                 }
 
                 break;
             case NodeLoss.Present:
-                Trace(node.Name, "gets an older copy of its disk");
+                Trace(node.Name, "disk is replaced by an older copy");
                 (node.Disk, node.Stored, _) = node.Copy!.Value;
                 node.Copy = null;
                 break;
             default:
-                ReplaceDisk(node, "all on the old one is lost");
+                ReplaceDisk(node, "all data on the old disk is lost");
                 break;
         }
     }
 
-    // Each group has its own members, and would count the lost node forever. This includes groups whose creation was
-    // never confirmed.
+    // Removes a lost node from every group, including groups whose creation was never confirmed. Each group has a
+    // separate membership, and would otherwise count the lost node forever.
     private async Task RemoveLostAsync(NodeId lost)
     {
         foreach (
@@ -194,7 +201,7 @@ public sealed partial class NodeWorld
             {
                 // A membership change may be in progress, because the machine's new node has just joined.
                 await DelayAsync(TimeSpan.FromMilliseconds(500));
-                await UntilAsync(() => Leading is not null, "somebody leads");
+                await UntilAsync(() => Leading is not null, "a leader must be elected");
                 isRemoved = await InvokeOnAsync(Leading!, async running =>
                 {
                     try
@@ -208,15 +215,15 @@ public sealed partial class NodeWorld
                             );
                         return true;
                     }
-                    catch (GraftException refused) when (refused is RejectedException or UnknownOutcomeException)
+                    catch (GraftException exception) when (exception is RejectedException or UnknownOutcomeException)
                     {
-                        Trace("world", $"{lost} isn't removed from {group}: {refused.Message}");
+                        Trace("world", $"failed to remove {lost} from {group}: {exception.Message}");
                         return !running.Group(group).Members.Contains(lost);
                     }
                 });
             }
 
-            _history.Require(isRemoved, $"a node whose disk is lost can be removed: {lost} from {group}");
+            _history.Require(isRemoved, $"removing a node whose disk is lost must succeed: {lost} from {group}");
         }
     }
 
@@ -226,14 +233,14 @@ public sealed partial class NodeWorld
     private async Task BeginGroupAsync()
     {
         OtherGroup group = AddGroup(new GroupId((ulong)_others.Count + 3));
-        SimulatedNode asked = Members.First(static node => node.Kind != MemberKind.Witness);
+        SimulatedNode coordinator = Members.First(static node => node.Kind != MemberKind.Witness);
         for (int i = 0; i < SettleAttempts && group.History.Acknowledged == 0; i++)
         {
-            await InvokeOnAsync(asked, async running =>
+            await InvokeOnAsync(coordinator, async running =>
             {
-                if (await CreateOtherAsync(asked.Process!, running, group, TimeSpan.FromSeconds(8)) is not null)
+                if (await CreateOtherAsync(coordinator.Process!, running, group, TimeSpan.FromSeconds(8)) is not null)
                 {
-                    await WriteOtherAsync(asked.Process!, running, group, TimeSpan.FromSeconds(8));
+                    await WriteOtherAsync(coordinator.Process!, running, group, TimeSpan.FromSeconds(8));
                 }
 
                 return true;
@@ -242,7 +249,8 @@ public sealed partial class NodeWorld
 
         _history.Require(
             group.History.Acknowledged > 0,
-            $"whole nodes can have another group: {group.Id} ({string.Join("; ", Members.Select(node => DescribeGroup(node, group)))})"
+            "recovered nodes must be able to create a group and write to it: "
+                + $"{group.Id} ({string.Join("; ", Members.Select(node => DescribeGroup(node, group)))})"
         );
     }
 
@@ -250,9 +258,9 @@ public sealed partial class NodeWorld
     /// Some machines fail at once during writes, or all lose power and some don't return. A majority remains, including
     /// a node that stores state.
     /// </summary>
-    private async Task DoWithoutSomeAsync()
+    private async Task RunWithMinorityDownAsync()
     {
-        await UntilAsync(() => HasLeader() && HasConvergedInAll(), "all nodes have the same state");
+        await UntilAsync(() => HasLeader() && HasConvergedInAll(), "all nodes must reach the same state");
         SimulatedNode leader = Leading!;
         Membership members = leader.Running!.Group().Members;
         SimulatedNode[] voters = [.. Shuffle(Members.Where(node => members.IsVoter(node.Id!.Value)))];
@@ -266,26 +274,27 @@ public sealed partial class NodeWorld
             return;
         }
 
-        // A witness stands in for a member whose disk is full, so the newest entries could be on the leader alone.
+        // Don't fill disks if there is a witness: its acknowledgement would replace that of the member whose disk is
+        // full, so the newest payloads could be on the leader alone.
         bool mayFill = !isBlackout && !Array.Exists(voters, static node => node.Kind == MemberKind.Witness);
         SimulatedNode[] full = mayFill ? [.. left.Where(_ => _losses.Chance(200))] : [];
         Array.ForEach(full, FillUp);
-        await WriteAndGoAsync(leader, missing, isBlackout);
-        Trace("world", $"{string.Join(", ", left.Select(static node => node.Name))} are left");
+        await WriteAndCrashAsync(leader, missing, isBlackout);
+        Trace("world", $"remaining nodes: {string.Join(", ", left.Select(static node => node.Name))}");
         await UntilAsync(
             () => left.Any(Leads),
-            $"{string.Join(", ", left.Select(static node => node.Name))} have a leader"
+            $"{string.Join(", ", left.Select(static node => node.Name))} must elect a leader"
         );
         Array.ForEach(full, static node => node.Disk.QuotaBytes = null);
         await UntilAsync(
             () => left.Any(node => Leads(node) && node.Machine!.Length >= _history.Floor),
-            "the leader has all that was confirmed"
+            "the leader must have all acknowledged writes"
         );
         await ReadAtLeaderAsync();
         if (full.Length > 0)
         {
             // A node checks for free space once per second, and rejects writes until then.
-            await DelayAsync(SpaceNoticed);
+            await DelayAsync(FreeSpaceDetectionTime);
         }
 
         await WriteAtLeaderAsync();
@@ -300,23 +309,23 @@ public sealed partial class NodeWorld
             StartAgain(node, node.StartCount);
         }
 
-        await UntilAsync(() => HasLeader() && HasConvergedInAll(), "all nodes have the same state");
+        await UntilAsync(() => HasLeader() && HasConvergedInAll(), "all nodes must reach the same state");
     }
 
-    // The node can't store any more commands, but still votes.
+    // Fills a node's disk. The node can't store any more commands, but still votes.
     private void FillUp(SimulatedNode node)
     {
-        Trace(node.Name, "its disk is full");
+        Trace(node.Name, "disk is full");
         Mark(NodeMark.VoterFull);
         node.HasFilled = true;
         node.Disk.QuotaBytes = node.Disk.UsedBytes;
     }
 
-    private async Task WriteAndGoAsync(SimulatedNode leader, SimulatedNode[] missing, bool isBlackout)
+    private async Task WriteAndCrashAsync(SimulatedNode leader, SimulatedNode[] missing, bool isBlackout)
     {
         if (_losses.Chance(300))
         {
-            // One follower receives the entries late, although it has been up the whole time.
+            // Delay the entries to one follower, although that follower stays up the whole time.
             SimulatedNode late = Members.ElementAt(_losses.Next(0, Members.Count() - 1));
             Clog(leader.Name, late.Name, _losses.Next(TimeSpan.Zero, _options.ElectionTimeout / 2));
         }
@@ -362,7 +371,7 @@ public sealed partial class NodeWorld
         long before = _history.Acknowledged;
         for (int i = 0; i < SettleAttempts && _history.Acknowledged == before; i++)
         {
-            await UntilAsync(() => Leading is not null, "somebody leads");
+            await UntilAsync(() => Leading is not null, "a leader must be elected");
             SimulatedNode leader = Leading!;
             GraftNode running = leader.Running!;
             var timeout = TimeSpan.FromSeconds(8);
@@ -383,10 +392,13 @@ public sealed partial class NodeWorld
                 )
             );
             await DelayAsync(TimeSpan.FromMilliseconds(1));
-            await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
+            await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
         }
 
-        _history.Require(_history.Acknowledged > before, "a majority that is up, connected and whole takes writes");
+        _history.Require(
+            _history.Acknowledged > before,
+            "a majority that is up, connected and intact must accept writes"
+        );
     }
 
     private async Task ReadAtLeaderAsync()
@@ -394,7 +406,7 @@ public sealed partial class NodeWorld
         long before = _history.Reads;
         for (int i = 0; i < SettleAttempts && _history.Reads == before; i++)
         {
-            await UntilAsync(() => Leading is not null, "somebody leads");
+            await UntilAsync(() => Leading is not null, "a leader must be elected");
             SimulatedNode leader = Leading!;
             GraftNode running = leader.Running!;
             var timeout = TimeSpan.FromSeconds(8);
@@ -406,12 +418,12 @@ public sealed partial class NodeWorld
                 )
             );
             await DelayAsync(TimeSpan.FromMilliseconds(1));
-            await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
+            await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
         }
 
         _history.Require(
             _history.Reads > before,
-            "what was confirmed can be read from a majority that is up, connected and whole"
+            "acknowledged writes must be readable from a majority that is up, connected and intact"
         );
     }
 }

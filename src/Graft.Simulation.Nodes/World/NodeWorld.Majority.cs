@@ -9,8 +9,8 @@ namespace Graft.Simulation.Nodes;
 /// acknowledged writes are readable.</content>
 /// </summary>
 /// <remarks>
-/// Whether a node is intact is determined from the faults injected into its disk and the states that it has reached
-/// since, never from its own reports.
+/// Whether a node is intact is determined from the injected disk faults and the node's progress since then, never from
+/// the health that the node reports.
 /// </remarks>
 public sealed partial class NodeWorld
 {
@@ -58,8 +58,10 @@ public sealed partial class NodeWorld
         else if (_servedAt < since && FindMajority(since) is { } majority)
         {
             _loop.Fail(
-                $"not so: a majority that is up, connected and whole has a leader with all that was confirmed within {ElectionTimeouts} election timeouts: "
-                    + $"{string.Join(", ", majority.Select(static node => node.Name))} have none since {new TimeSpan(_servedAt)} ({Describe()})"
+                "not so: a majority that is up, connected and intact must have a leader with all acknowledged "
+                    + $"writes within {ElectionTimeouts} election timeouts: "
+                    + $"{string.Join(", ", majority.Select(static node => node.Name))} have had no such leader "
+                    + $"since {new TimeSpan(_servedAt)} ({Describe()})"
             );
         }
     }
@@ -67,31 +69,31 @@ public sealed partial class NodeWorld
     private void RecordHealth(SimulatedNode node, long now)
     {
         // These values reveal a restart or pause that began and ended between two checks.
-        (int, long) life = (node.StartCount, node.Process?.PausedTicks ?? 0);
-        bool isSound = IsSound(node);
-        bool isNew = node.Sound.Since == long.MaxValue || node.Sound.In != life;
+        (int, long) incarnation = (node.StartCount, node.Process?.PausedTicks ?? 0);
+        bool isHealthy = IsHealthy(node);
+        bool isNew = node.Sound.Since == long.MaxValue || node.Sound.In != incarnation;
         node.Sound = (
-            !isSound ? long.MaxValue
+            !isHealthy ? long.MaxValue
             : isNew ? now
             : node.Sound.Since,
-            life
+            incarnation
         );
         foreach (SimulatedNode other in _nodes)
         {
-            (string, string) way = (node.Name, other.Name);
+            (string, string) link = (node.Name, other.Name);
             if (!_network.IsOpen(node.Name, other.Name))
             {
-                _openSince[way] = long.MaxValue;
+                _openSince[link] = long.MaxValue;
             }
-            else if (_openSince.GetValueOrDefault(way, long.MaxValue) == long.MaxValue)
+            else if (_openSince.GetValueOrDefault(link, long.MaxValue) == long.MaxValue)
             {
-                _openSince[way] = now;
+                _openSince[link] = now;
             }
         }
     }
 
-    /// <summary>Whether a node is up and intact, judging by the faults injected into it.</summary>
-    private bool IsSound(SimulatedNode node) =>
+    /// <summary>Whether a node is up and intact, according to the injected faults.</summary>
+    private bool IsHealthy(SimulatedNode node) =>
         node
             is {
                 IsRetired: false,
@@ -110,8 +112,8 @@ public sealed partial class NodeWorld
     /// </summary>
     private SimulatedNode[]? FindMajority(long since)
     {
-        SimulatedNode[] sound = [.. _nodes.Where(node => node.Sound.Since <= since)];
-        Membership[] ruling =
+        SimulatedNode[] healthy = [.. _nodes.Where(node => node.Sound.Since <= since)];
+        Membership[] configurations =
         [
             .. Members
                 .Select(static node => node.Running?.Group().Members)
@@ -119,23 +121,23 @@ public sealed partial class NodeWorld
                 .Where(static members => !members.Members.IsEmpty)
                 .Distinct(),
         ];
-        for (int chosen = (1 << sound.Length) - 1; chosen > 0 && ruling.Length > 0; chosen--)
+        for (int chosen = (1 << healthy.Length) - 1; chosen > 0 && configurations.Length > 0; chosen--)
         {
-            SimulatedNode[] some = [.. sound.Where((_, position) => ((chosen >> position) & 1) == 1)];
+            SimulatedNode[] subset = [.. healthy.Where((_, position) => ((chosen >> position) & 1) == 1)];
             if (
-                Array.TrueForAll(ruling, members => IsMajority(members, some))
-                && AreConnected(some, since)
-                && Array.Exists(some, HoldsConfirmed)
+                Array.TrueForAll(configurations, members => IsMajority(members, subset))
+                && AreConnected(subset, since)
+                && Array.Exists(subset, HoldsConfirmed)
             )
             {
-                return some;
+                return subset;
             }
         }
 
         return null;
     }
 
-    private static bool IsMajority(Membership members, SimulatedNode[] some)
+    private static bool IsMajority(Membership members, SimulatedNode[] subset)
     {
         int incoming = Count(members.IncomingVoters);
         int outgoing = Count(members.OutgoingVoters);
@@ -147,21 +149,21 @@ public sealed partial class NodeWorld
             int count = 0;
             foreach (NodeId voter in voters)
             {
-                count += Array.Exists(some, node => node.Id == voter) ? 1 : 0;
+                count += Array.Exists(subset, node => node.Id == voter) ? 1 : 0;
             }
 
             return count;
         }
     }
 
-    private bool AreConnected(SimulatedNode[] some, long since) =>
-        Array.TrueForAll(some, node =>
-            Array.TrueForAll(some, other => node == other || _openSince[(node.Name, other.Name)] <= since)
+    private bool AreConnected(SimulatedNode[] subset, long since) =>
+        Array.TrueForAll(subset, node =>
+            Array.TrueForAll(subset, other => node == other || _openSince[(node.Name, other.Name)] <= since)
         );
 
     /// <summary>
-    /// Whether a node has the last write that a caller observed, and so could lead with it. The write can be in its
-    /// state, or in its log without being known as committed.
+    /// Whether a node has the last write that a caller observed, and so could become leader without losing data. The
+    /// write may be applied, or only in the log and not yet known to be committed.
     /// </summary>
     private bool HoldsConfirmed(SimulatedNode node)
     {
@@ -184,9 +186,9 @@ public sealed partial class NodeWorld
                 .Export(disk, GraftNode.DefaultGroup, index, index)
                 .Any(entry => entry.Payload.Span.IndexOf(System.Text.Encoding.UTF8.GetBytes(command)) >= 0);
         }
-        catch (Exception lacking) when (lacking is LogDamagedException or DiskException or StorageRefusedException)
+        catch (Exception exception) when (exception is LogDamagedException or DiskException or StorageRefusedException)
         {
-            // The node doesn't have the entry yet, or has it in a snapshot that isn't restored yet.
+            // The entry hasn't arrived yet, or is in a snapshot that isn't restored yet.
             return false;
         }
     }

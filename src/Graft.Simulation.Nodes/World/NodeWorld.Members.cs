@@ -21,12 +21,12 @@ public sealed partial class NodeWorld
     private SimulatedNode Join(MemberKind kind)
     {
         SimulatedNode node = NewNode(kind);
-        Trace(node.Name, $"is new, and joins as {node.Kind}");
+        Trace(node.Name, $"is a new node and joins as {node.Kind}");
         Start(node);
         return node;
     }
 
-    private void ChangeMembers(NodeFault fault, SimulatedNode at, GraftNode asked)
+    private void ChangeMembers(NodeFault fault, SimulatedNode at, GraftNode running)
     {
         if ((_faults.Chance(300) ? Leading : Pick()) is not { Id: { } target } node)
         {
@@ -45,22 +45,27 @@ public sealed partial class NodeWorld
             Join(Kinds[_faults.Next(0, Kinds.Length - 1)]);
         }
 
-        at.Process!.Start(() => ChangeMembersAsync(at, asked, node, request));
+        at.Process!.Start(() => ChangeMembersAsync(at, running, node, request));
     }
 
-    private async Task ChangeMembersAsync(SimulatedNode at, GraftNode asked, SimulatedNode node, MembersRequest request)
+    private async Task ChangeMembersAsync(
+        SimulatedNode at,
+        GraftNode running,
+        SimulatedNode node,
+        MembersRequest request
+    )
     {
-        Trace(at.Name, $"asks for {request.Change} ({node.Name})");
+        Trace(at.Name, $"requests membership change {request.Change} ({node.Name})");
         TimeSpan timeout = TimeSpan.FromSeconds(6);
-        Call call = Begin(at.Process!, $"change {request.Change}", timeout);
+        Call call = Begin(at.Process!, $"membership change {request.Change}", timeout);
         try
         {
-            MembersChanged changed = await asked.Group().Roster.ChangeAsync(request, timeout, CancellationToken.None);
-            End(call, $"changed at {changed.Index}");
+            MembersChanged changed = await running.Group().Roster.ChangeAsync(request, timeout, CancellationToken.None);
+            End(call, $"membership changed at index {changed.Index}");
         }
-        catch (GraftException refused) when (refused is RejectedException or UnknownOutcomeException)
+        catch (GraftException exception) when (exception is RejectedException or UnknownOutcomeException)
         {
-            End(call, $"{refused.GetType().Name}: {refused.Message}");
+            End(call, $"{exception.GetType().Name}: {exception.Message}");
         }
     }
 
@@ -70,7 +75,7 @@ public sealed partial class NodeWorld
         // A change that was in progress when the faults stopped may complete later.
         await DelayAsync(TimeSpan.FromSeconds(8));
         MembersView? view = null;
-        await UntilAsync(() => Leading is not null, "somebody leads");
+        await UntilAsync(() => Leading is not null, "a leader must be elected");
         for (int i = 0; i < 100 && view is null or { IsChanging: true }; i++)
         {
             view = Leading is { } leader ? await InvokeOnAsync(leader, static running => ListAsync(running)) : null;
@@ -79,7 +84,7 @@ public sealed partial class NodeWorld
 
         _history.Require(
             view is { IsChanging: false },
-            $"a change of members comes to its end: {view?.Membership} ({Describe()})"
+            $"a membership change must complete: {view?.Membership} ({Describe()})"
         );
         SimulatedNode[] removed = [.. Members.Where(node => node.Id is { } id && !view!.Membership.Contains(id))];
         foreach (SimulatedNode node in removed.Where(node => IsCutOff(node, view!.Membership)).ToArray())
@@ -91,7 +96,7 @@ public sealed partial class NodeWorld
         {
             await UntilAsync(
                 () => node.Running is not { } running || running.Removed.IsCompleted,
-                $"{node.Name} knows that it was removed from {view!.Membership}"
+                $"{node.Name} must learn that it was removed from {view!.Membership}"
             );
         }
 
@@ -100,7 +105,8 @@ public sealed partial class NodeWorld
         );
         _history.Require(
             misled is null,
-            $"no member is told that it was removed: {misled?.Name} was, and belongs to {view!.Membership}"
+            $"a current member must not be notified of its removal: {misled?.Name} was notified, but belongs to "
+                + $"{view!.Membership}"
         );
         if (removed.Length > 0 && Members.Any(node => !removed.Contains(node) && _callers.Seeds.Contains(node.Address)))
         {
@@ -108,7 +114,7 @@ public sealed partial class NodeWorld
             _callers.Served.Clear();
             await UntilAsync(
                 () => _callers.Clients.TrueForAll(client => _callers.Served.Contains(client.Process.Name)),
-                "each client's writes come to those who are left"
+                "every client's writes must reach the remaining members"
             );
         }
 
@@ -118,8 +124,8 @@ public sealed partial class NodeWorld
         }
     }
 
-    // Whether no node that this one knows, directly or transitively, is still a member. If so, it can't learn of its
-    // removal.
+    // Whether a running node knows no current member, directly or transitively. Such a node can't learn that it was
+    // removed.
     private bool IsCutOff(SimulatedNode node, Membership members)
     {
         List<SimulatedNode> found = [node];
@@ -139,29 +145,31 @@ public sealed partial class NodeWorld
     /// <summary>Restarts a node with the addresses of the remaining members, as an operator would.</summary>
     private async Task ShowClusterAsync(SimulatedNode node)
     {
-        Trace(node.Name, "knows nobody who is left, and is told where the others are");
+        Trace(node.Name, "knows none of the remaining members, and restarts with their addresses");
         Mark(NodeMark.ClusterShown);
-        ShowOthers(node);
-        int life = node.StartCount;
-        node.Process!.Start(() => StopAsync(node, () => StartAgain(node, life)));
-        await UntilAsync(() => node.StartCount > life && node.Running is not null, $"{node.Name} has started again");
+        UpdateJoinAddresses(node);
+        int incarnation = node.StartCount;
+        node.Process!.Start(() => StopAsync(node, () => StartAgain(node, incarnation)));
+        await UntilAsync(() => node.StartCount > incarnation && node.Running is not null, $"{node.Name} must restart");
     }
 
-    private void ShowOthers(SimulatedNode node)
+    private void UpdateJoinAddresses(SimulatedNode node)
     {
         node.Join.Clear();
         node.Join.AddRange(Members.Where(other => other != node).Select(static other => other.Address));
     }
 
-    // A node that has recorded its removal must remember it after a restart, whichever nodes remain to be asked.
+    // A node that has recorded its removal must remember the removal after a restart, even if no other node is
+    // reachable.
     private async Task CheckRemovalAsync(SimulatedNode node, GraftNode started)
     {
-        bool isSound = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
-        if (node.KnowsRemoval && isSound)
+        bool isDiskHealthy = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
+        if (node.KnowsRemoval && isDiskHealthy)
         {
             _history.Require(
                 started.Origin == NodeOrigin.Removed,
-                $"who was told of its removal knows it at its next start: {node.Name} takes itself for {started.Origin}"
+                "a node that was notified of its removal must remember the removal after a restart: "
+                    + $"{node.Name} started as {started.Origin}"
             );
         }
 
@@ -171,11 +179,11 @@ public sealed partial class NodeWorld
             started.Origin == NodeOrigin.Removed && !node.KnowsRemoval ? NodeMark.RemovalLearned : NodeMark.RemovalTold
         );
         await Task.Delay(TimeSpan.FromSeconds(2), node.Process!.Time, CancellationToken.None);
-        bool isNoted = !isFull && node.Disk.QuotaBytes is null;
+        bool isRecorded = !isFull && node.Disk.QuotaBytes is null;
         while (node.Node == started)
         {
             // A configuration that includes the node again overrides its recorded removal.
-            node.KnowsRemoval = isNoted && (await started.StatusAsync()).Groups[0].Removed is not null;
+            node.KnowsRemoval = isRecorded && (await started.StatusAsync()).Groups[0].Removed is not null;
             await Task.Delay(TimeSpan.FromMilliseconds(200), node.Process!.Time, CancellationToken.None);
         }
     }
@@ -192,11 +200,11 @@ public sealed partial class NodeWorld
         }
     }
 
-    private void Retire(SimulatedNode node, string why)
+    private void Retire(SimulatedNode node, string reason)
     {
         if (!node.IsRetired)
         {
-            Trace(node.Name, $"{why}, and is switched off");
+            Trace(node.Name, $"{reason}, and is shut down permanently");
             node.IsRetired = true;
             KillProcess(node);
             _network.Lose(node.Name, isDark: false);

@@ -15,14 +15,14 @@ public sealed partial class NodeWorld
         {
             SimulatedNode node = NewNode(MemberKind.Voter);
             Start(node);
-            await UntilAsync(() => node.Running is not null, $"{node.Name} has started");
+            await UntilAsync(() => node.Running is not null, $"{node.Name} must start");
         }
 
-        await UntilAsync(HasLeader, "all nodes follow one leader");
+        await UntilAsync(HasLeader, "all nodes must follow one leader");
         foreach (ReadOnlyMemory<byte> command in _settings.Subject?.Opening ?? [])
         {
             // Leadership may have changed since the last command.
-            await UntilAsync(HasLeader, "all nodes follow one leader");
+            await UntilAsync(HasLeader, "all nodes must follow one leader");
             await WriteAtLeaderAsync(command);
         }
     }
@@ -48,7 +48,7 @@ public sealed partial class NodeWorld
                 _acts
             )
         );
-        await UntilAsync(() => _history.Acknowledged > before, "a command is carried out");
+        await UntilAsync(() => _history.Acknowledged > before, "a setup command must be acknowledged");
     }
 
     private SimulatedNode NewNode(MemberKind kind)
@@ -59,7 +59,7 @@ public sealed partial class NodeWorld
         {
             Kind = kind,
 
-            // With a machine under test, the accompanying list machine stays in memory.
+            // If there is a state machine under test, the simulation's own list machine stays in memory.
             Stored = _options.IsStateStored && _settings.Subject is null ? new StoredState(_seeds.Fork()) : null,
         };
         _nodes.Add(node);
@@ -88,14 +88,14 @@ public sealed partial class NodeWorld
     {
         if (node.Id is null && (node != _nodes[0] || node.StartCount > 1))
         {
-            ShowOthers(node);
+            UpdateJoinAddresses(node);
         }
 
-        bool isFounder = node.Join.Count == 0;
+        bool isBootstrapNode = node.Join.Count == 0;
         var options = new NodeOptions
         {
             Listen = node.Address,
-            Found = isFounder,
+            Found = isBootstrapNode,
             ForceNew = true,
             ElectionTimeout = _options.ElectionTimeout,
             SegmentBytes = _options.SegmentBytes,
@@ -156,8 +156,8 @@ public sealed partial class NodeWorld
                 CancellationToken.None
             );
             (node.Node, node.State, node.Id) = (started, NodeState.Running, started.Id);
-            Trace(node.Name, $"runs as {started.Id}");
-            CheckNotes(node, started);
+            Trace(node.Name, $"is running as {started.Id}");
+            CheckStartupNotes(node, started);
             process.Start(() => CheckRemovalAsync(node, started));
             Exception? failure = await started.Failed;
             if (failure is OutdatedDirectoryException && node.IsCorrupted)
@@ -166,7 +166,7 @@ public sealed partial class NodeWorld
             }
             else if (failure is not null && IsExpectedDiskError(node, failure))
             {
-                Trace(node.Name, $"is over: {failure.Message}");
+                Trace(node.Name, $"exits: {failure.Message}");
                 Mark(NodeMark.NodeEndedByDisk);
                 End(node, _faults.Chance(500), Around(_faults, TimeSpan.FromSeconds(1)));
             }
@@ -178,33 +178,33 @@ public sealed partial class NodeWorld
             {
                 _history.Require(
                     started.Removed.IsCompleted,
-                    $"a node stops by itself only if it was removed: {node.Name}"
+                    $"a node may stop on its own only after being removed: {node.Name}"
                 );
                 Retire(node, "was asked to stop");
             }
         }
-        catch (OutdatedDirectoryException refused) when (node.IsCorrupted)
+        catch (OutdatedDirectoryException exception) when (node.IsCorrupted)
         {
-            LeaveOldCopy(node, refused);
+            LeaveOldCopy(node, exception);
         }
-        catch (IOException refused) when (!node.Disk.HasDied)
+        catch (IOException exception) when (!node.Disk.HasDied)
         {
-            Trace(node.Name, $"couldn't start: {refused.Message}");
-            if (_isCalm && node.Id is null && refused.Message.Contains("was refused", StringComparison.Ordinal))
+            Trace(node.Name, $"failed to start: {exception.Message}");
+            if (_isCalm && node.Id is null && exception.Message.Contains("was refused", StringComparison.Ordinal))
             {
-                // The current membership can't accept this node, for example because it would be one witness too many.
-                Retire(node, "isn't wanted");
+                // The current membership can't accept this node, for example because there would be too many witnesses.
+                Retire(node, "was not allowed to join");
                 return;
             }
 
             End(node, isPowerLost: false, TimeSpan.FromMilliseconds(500));
         }
-        catch (Exception refused) when (!node.Disk.HasDied && IsExpectedDiskError(node, refused))
+        catch (Exception exception) when (!node.Disk.HasDied && IsExpectedDiskError(node, exception))
         {
-            Trace(node.Name, $"couldn't start: {refused.Message}");
-            if (refused is StorageRefusedException || (_isCalm && node.IsCorrupted))
+            Trace(node.Name, $"failed to start: {exception.Message}");
+            if (exception is StorageRefusedException || (_isCalm && node.IsCorrupted))
             {
-                ReplaceDisk(node, refused.Message);
+                ReplaceDisk(node, exception.Message);
             }
 
             End(node, isPowerLost: false, TimeSpan.FromMilliseconds(500));
@@ -213,7 +213,7 @@ public sealed partial class NodeWorld
         catch (Exception crash) when (!node.Disk.HasDied)
 #pragma warning restore CA1031
         {
-            _loop.Fail($"{node.Name} didn't start: {crash.GetType().Name}: {crash.Message}", crash.ToString());
+            _loop.Fail($"{node.Name} failed to start: {crash.GetType().Name}: {crash.Message}", crash.ToString());
         }
 #pragma warning disable CA1031 // A dead process handles no errors.
         catch (Exception)
@@ -223,13 +223,13 @@ public sealed partial class NodeWorld
         }
     }
 
-    // Follows the error message's advice: start as a new node with an empty directory.
-    private void LeaveOldCopy(SimulatedNode node, Exception why)
+    // Handles an outdated data directory as the error message advises: start as a new node with an empty directory.
+    private void LeaveOldCopy(SimulatedNode node, Exception exception)
     {
-        Trace(node.Name, $"is over: {why.Message}");
+        Trace(node.Name, $"exits: {exception.Message}");
         Mark(NodeMark.OldCopyRefused);
         End(node, isPowerLost: false, TimeSpan.FromMilliseconds(500));
-        ReplaceDisk(node, "the old one has an older copy");
+        ReplaceDisk(node, "the old disk has an outdated copy of the data directory");
         node.IsCorrupted = true;
     }
 
@@ -247,19 +247,22 @@ public sealed partial class NodeWorld
     private void End(SimulatedNode node, bool isPowerLost, TimeSpan downFor)
     {
         GoDown(node, isPowerLost);
-        int life = node.StartCount;
+        int incarnation = node.StartCount;
         _loop.Root.Start(async () =>
         {
             await DelayAsync(downFor);
-            StartAgain(node, life);
+            StartAgain(node, incarnation);
         });
     }
 
-    /// <summary>Ends a node's process, closing its connections and files.</summary>
+    /// <summary>Kills a node's process, and closes the node's connections and files.</summary>
     private void GoDown(SimulatedNode node, bool isPowerLost)
     {
         bool isDark = isPowerLost && _faults.Chance(500);
-        Trace(node.Name, $"ends ({(isPowerLost ? "no power" : "killed")}{(isDark ? ", dark" : "")})");
+        Trace(
+            node.Name,
+            $"process ends ({(isPowerLost ? "power loss" : "killed")}{(isDark ? ", peers not notified" : "")})"
+        );
         KillProcess(node);
         _network.Lose(node.Name, isDark);
         if (isPowerLost)
@@ -273,9 +276,9 @@ public sealed partial class NodeWorld
         }
     }
 
-    private void StartAgain(SimulatedNode node, int life)
+    private void StartAgain(SimulatedNode node, int incarnation)
     {
-        if (node is { State: NodeState.Down, IsRetired: false } && node.StartCount == life)
+        if (node is { State: NodeState.Down, IsRetired: false } && node.StartCount == incarnation)
         {
             _network.Return(node.Name);
             Start(node);
@@ -286,13 +289,16 @@ public sealed partial class NodeWorld
     {
         GraftNode stopping = node.Node!;
         node.State = NodeState.Stopping;
-        Trace(node.Name, "stops");
+        Trace(node.Name, "begins a graceful shutdown");
         SimulatedProcess process = node.Process!;
         long paused = process.PausedTicks;
         long begun = _loop.Now;
         await stopping.DisposeAsync();
         TimeSpan took = new(_loop.Now - begun - (process.PausedTicks - paused));
-        _history.Require(took <= StopTime, $"a node stops within {StopTime.TotalSeconds} s: {node.Name} took {took}");
+        _history.Require(
+            took <= StopTime,
+            $"a node must stop within {StopTime.TotalSeconds} s: {node.Name} took {took}"
+        );
         Trace(node.Name, "has stopped");
         KillProcess(node);
         if (node.Disk.HasDied)
@@ -304,7 +310,9 @@ public sealed partial class NodeWorld
         then();
     }
 
-    /// <summary>Marks a node's process as dead and discards its state, whatever it was doing.</summary>
+    /// <summary>
+    /// Marks a node's process as dead, abandons any work in progress and discards the in-memory state.
+    /// </summary>
     private void KillProcess(SimulatedNode node)
     {
         node.Process!.Die();
@@ -320,48 +328,49 @@ public sealed partial class NodeWorld
 
     private void OnAlarm(SimulatedNode node, GroupAlarm alarm)
     {
-        // A process that died in a disk call may still see that call fail, and raise an alarm, until its turn ends.
+        // Until the current turn ends, a process that died in a disk call may still see that call fail and raise an
+        // alert.
         if (node.Disk.HasDied)
         {
             return;
         }
 
-        // The node was killed so many times in a row that it never got past one slow entry. It fetches another node's
-        // state on its own.
+        // The node was killed so many times in a row that it never got past one slow entry. The node recovers
+        // automatically by fetching another node's state.
         if (
             alarm.Message.Contains("Each time that it was applied the process ended", StringComparison.Ordinal)
             && node.StartCount > 3
         )
         {
-            Trace(node.Name, $"holds: {alarm.Message}");
+            Trace(node.Name, $"stops applying after repeated crashes: {alarm.Message}");
             node.HasHeld = true;
             return;
         }
 
-        // The node was killed again before it had that state.
+        // The node was killed again before the fetched state arrived.
         if (
             node.HasHeld
             && alarm.Message.Contains("was found to be wrong before this node was started", StringComparison.Ordinal)
         )
         {
-            Trace(node.Name, $"still holds: {alarm.Message}");
+            Trace(node.Name, $"still waits for another node's state: {alarm.Message}");
             return;
         }
 
         if (alarm.Kind == GroupAlarmKind.ApplyHalted && node.Stored is { HasFailed: true } failed)
         {
-            Trace(node.Name, $"has halted: {alarm.Message}");
+            Trace(node.Name, $"state machine halted: {alarm.Message}");
             RestartHaltedLater(node, failed);
             return;
         }
 
         if (alarm.Kind != GroupAlarmKind.ApplyHalted || !(HasDiskFailed(node) || node.IsCorrupted || node.HasFilled))
         {
-            _loop.Fail($"no alarm is due: {alarm.Kind} ({node.Name}: {alarm.Message})");
+            _loop.Fail($"unexpected alert: {alarm.Kind} ({node.Name}: {alarm.Message})");
             return;
         }
 
-        Trace(node.Name, $"applies nothing more: {alarm.Message}");
+        Trace(node.Name, $"state machine halted after a disk error: {alarm.Message}");
         Mark(NodeMark.ApplyHaltedByDisk);
         node.HasFilled = node.Disk.QuotaBytes is not null;
         if (node.Tested is { HasGivenUp: true })
@@ -382,12 +391,12 @@ public sealed partial class NodeWorld
             && node.Disk.HasDied
         )
         {
-            Trace(node.Name, "died in a call to its disk");
+            Trace(node.Name, "died during a disk call");
             End(node, _faults.Chance(700), Around(_faults, TimeSpan.FromSeconds(1)));
         }
         else if (process is { State: not ProcessState.Dead, Escaped: { } escaped })
         {
-            _loop.Fail($"{process.Name} let {escaped.GetType().Name} escape: {escaped.Message}", escaped.ToString());
+            _loop.Fail($"unhandled {escaped.GetType().Name} in {process.Name}: {escaped.Message}", escaped.ToString());
         }
     }
 }

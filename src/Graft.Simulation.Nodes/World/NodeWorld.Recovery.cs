@@ -25,7 +25,7 @@ public sealed partial class NodeWorld
             return;
         }
 
-        Trace("world", $"a recovery from a lost quorum: {survivor.Name} alone will be left");
+        Trace("world", $"recovery from quorum loss: only {survivor.Name} will survive");
         Array.ForEach(lost, node => StartAgain(node, node.StartCount));
         await DelayAsync(RecoveryTime);
         List<(GraftClient Client, SimulatedProcess Process)> clients =
@@ -33,9 +33,9 @@ public sealed partial class NodeWorld
             AddClient([.. all.Select(static node => node.Address)]),
         ];
         await CallForAsync(RecoveryTime, clients);
-        Array.ForEach(lost, node => Retire(node, "is lost for good"));
+        Array.ForEach(lost, node => Retire(node, "is lost"));
 
-        // Anything that the survivor lacks is lost, even if it was acknowledged.
+        // Writes that the survivor lacks are lost, even acknowledged ones.
         Mark(NodeMark.Recovered);
         _callers.Unsettled.Clear();
         _history.BeginRecovery();
@@ -55,12 +55,12 @@ public sealed partial class NodeWorld
         catch (RecoveryRefusedException refused)
         {
             // For example, the survivor was a learner.
-            Trace("world", $"{survivor.Name} can't be recovered from: {refused.Message}");
+            Trace("world", $"can't recover the cluster from {survivor.Name}: {refused.Message}");
             return;
         }
 
         StartAgain(survivor, survivor.StartCount);
-        await UntilAsync(() => Leads(survivor), $"{survivor.Name} leads after the recovery");
+        await UntilAsync(() => Leads(survivor), $"{survivor.Name} must become leader after the recovery");
         await InvokeOnAsync(survivor, async running =>
             await running
                 .Group()
@@ -68,7 +68,7 @@ public sealed partial class NodeWorld
         );
         _history.EndRecovery(survivor.Machine!.Length);
 
-        // Add new clients besides the one that still holds a lost session.
+        // Add new clients, and keep the existing client, whose session was lost.
         for (int i = 0; i < 3; i++)
         {
             clients.Insert(0, AddClient([survivor.Address]));
@@ -76,7 +76,7 @@ public sealed partial class NodeWorld
 
         long before = _history.Acknowledged;
         await CallForAsync(RecoveryTime, clients);
-        _history.Require(_history.Acknowledged > before, "a cluster that was recovered takes writes");
+        _history.Require(_history.Acknowledged > before, "a recovered cluster must accept writes");
     }
 
     private async Task CallForAsync(TimeSpan time, List<(GraftClient Client, SimulatedProcess Process)> clients)
@@ -87,6 +87,6 @@ public sealed partial class NodeWorld
 
         // A call that has just started isn't counted as open yet, and must not last into the recovery.
         await DelayAsync(TimeSpan.FromSeconds(1));
-        await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
+        await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
     }
 }

@@ -2,13 +2,13 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
 
-/// <content>Faults of the disk on which the built-in state machine stores its state.</content>
+/// <content>Faults that affect the on-disk state of the simulation's own state machine.</content>
 public sealed partial class NodeWorld
 {
-    // Of a thousand faults, how many are replaced by a fault of a state.
+    // The number of faults per thousand that are replaced by a fault of an on-disk state.
     private const int StateFaultsPerMille = 120;
 
-    // A generator of its own, so that seeds without stored states draw what they would without these faults.
+    // A separate random stream, so that these faults don't change the random choices of seeds without on-disk states.
     private readonly SeededRandom _stateFaults;
 
     private NodeFault? DrawStateFault() =>
@@ -22,13 +22,13 @@ public sealed partial class NodeWorld
 
     private void FailState(SimulatedNode node, StoredState state)
     {
-        Trace(node.Name, "the disk of its state will fail in a call");
+        Trace(node.Name, "a future commit or checkpoint of the on-disk state will fail");
         state.CallsUntilError = _faults.Next(1, 20);
     }
 
     private void RotState(SimulatedNode node, StoredState state)
     {
-        Trace(node.Name, "its state is corrupted");
+        Trace(node.Name, "on-disk state is corrupted");
         state.IsCorrupted = true;
         Mark(NodeMark.StateRotted);
     }
@@ -42,11 +42,11 @@ public sealed partial class NodeWorld
             Mark(NodeMark.StateGivenUp);
         }
 
-        (int life, TimeSpan delay) = (node.StartCount, Around(_faults, TimeSpan.FromSeconds(3)));
+        (int incarnation, TimeSpan delay) = (node.StartCount, Around(_faults, TimeSpan.FromSeconds(3)));
         _loop.Root.Start(async () =>
         {
             await DelayAsync(delay);
-            if (node.StartCount != life || node.IsRetired || node.State is NodeState.Down or NodeState.Stopping)
+            if (node.StartCount != incarnation || node.IsRetired || node.State is NodeState.Down or NodeState.Stopping)
             {
                 return;
             }
@@ -62,7 +62,9 @@ public sealed partial class NodeWorld
         });
     }
 
-    /// <summary>Ends the faults of a state, and stops a node that needs a restart to recover from one.</summary>
+    /// <summary>
+    /// Cancels any scheduled failure of the on-disk state, and kills the node if recovery requires a restart.
+    /// </summary>
     private void HealState(SimulatedNode node)
     {
         if (node.Stored is not { } state)

@@ -3,10 +3,10 @@ namespace Graft.Simulation.Nodes;
 /// <summary><content>Applications that block their whole thread pool for a while.</content></summary>
 public sealed partial class NodeWorld
 {
-    /// <summary>The event that a node logs when it has had no leader for too long.</summary>
+    /// <summary>The event that a node logs after too long without a leader.</summary>
     private const string LostLeader = "Leaderless";
 
-    // In election timeouts.
+    // How long the thread pools are blocked, in election timeouts.
     private const int BlockedFor = 10;
 
     /// <summary>Checks that maintaining leadership never depends on a thread pool thread.</summary>
@@ -19,7 +19,7 @@ public sealed partial class NodeWorld
         }
 
         _network.IsCalm = true;
-        await UntilAsync(HasLeader, "all nodes follow one leader");
+        await UntilAsync(HasLeader, "all nodes must follow one leader");
         await DelayAsync(_options.ElectionTimeout * 2);
         long lost = _marks.GetValueOrDefault(LostLeader);
         Trace("world", "all applications block their thread pools");
@@ -28,11 +28,11 @@ public sealed partial class NodeWorld
         await DelayAsync(_options.ElectionTimeout * BlockedFor);
         Array.ForEach(blocked, static process => process.IsPoolBlocked = false);
 
-        // A node that lost its leader logs that now.
+        // Give any node that lost contact with the leader time to log the event.
         await DelayAsync(_options.ElectionTimeout);
         _history.Require(
             _marks.GetValueOrDefault(LostLeader) == lost,
-            $"no node loses its leader while applications block their thread pools ({Describe()})"
+            $"no node may lose its leader while applications block their thread pools ({Describe()})"
         );
         _network.IsCalm = false;
     }

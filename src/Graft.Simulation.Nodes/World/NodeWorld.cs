@@ -3,7 +3,9 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>Runs one seed: a history of whole nodes and their callers, in two phases.</summary>
+/// <summary>
+/// Simulates whole nodes and their callers for one seed: first with injected faults, then with the cluster healed.
+/// </summary>
 /// <remarks>docs/internals/simulation.md describes the scenarios and the checks.</remarks>
 public sealed partial class NodeWorld
 {
@@ -49,12 +51,11 @@ public sealed partial class NodeWorld
         world._loop.RunUntil(over.Task, TimeSpan.FromSeconds(settings.Seconds + 600));
         foreach (SimulatedNode node in world._nodes.Where(static node => node.Tested is not null))
         {
-            // These nodes outlived the run, and their machines may hold another library's resources, which are not
-            // garbage-collected.
+            // These nodes outlived the run, and their state machines may hold another library's unmanaged resources.
             world.KillProcess(node);
         }
 
-        world.Trace("world", world._loop.Failure is { } failure ? $"FAILED {failure}" : "the end");
+        world.Trace("world", world._loop.Failure is { } failure ? $"FAILED {failure}" : "run passed");
         return new NodeSeedReport
         {
             Seed = seed,
@@ -99,12 +100,12 @@ public sealed partial class NodeWorld
         _loop.Root.Start(InjectFaultsAsync);
         await DelayAsync(TimeSpan.FromSeconds(_settings.Seconds));
 
-        Trace("world", "the second act");
+        Trace("world", "phase 2: faults stop, and the cluster must recover");
         _isCalm = true;
         HealAll();
         await UntilAsync(
             () => _nodes.TrueForAll(static node => node.IsRetired || node.Running is not null),
-            "all nodes are up again"
+            "all nodes must be running again"
         );
         if (_settings.Subject is { } rotten)
         {
@@ -112,17 +113,17 @@ public sealed partial class NodeWorld
         }
 
         await RetireRemovedAsync();
-        await UntilAsync(HasLeader, "all nodes follow one leader");
+        await UntilAsync(HasLeader, "all nodes must follow one leader");
         _callers.AreDone = true;
-        await UntilAsync(() => _callers.Open.Count == 0, "all calls have ended");
+        await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
         await SettleAllAsync();
         await WriteLastAsync();
-        await UntilAsync(HaveConverged, "all nodes have the same state");
+        await UntilAsync(HaveConverged, "all nodes must reach the same state");
         await SettleGroupsAsync();
         await CheckIdleAsync();
         await CheckBlockedPoolsAsync();
         await PlayLossesAsync();
-        if (await PlayBeyondAsync())
+        if (await PlayMajorityLossAsync())
         {
             _isOver = true;
             return;
@@ -156,36 +157,38 @@ public sealed partial class NodeWorld
     private static TimeSpan Around(SeededRandom random, TimeSpan mean) =>
         random.Next(TimeSpan.Zero, random.Chance(150) ? mean * 5 : mean);
 
-    private async Task UntilAsync(Func<bool> holds, string what)
+    private async Task UntilAsync(Func<bool> holds, string expectation)
     {
         TimeSpan limit = _loop.Elapsed + HealTime;
         while (!holds())
         {
             if (_loop.Elapsed > limit)
             {
-                _loop.Fail($"not so: within {HealTime.TotalSeconds} s of calm, {what} ({Describe()})");
+                _loop.Fail(
+                    $"not so: within {HealTime.TotalSeconds} s without new faults, {expectation} ({Describe()})"
+                );
             }
 
             await DelayAsync(TimeSpan.FromMilliseconds(20));
         }
     }
 
-    private void Mark(NodeMark what) => Mark(what.ToString());
+    private void Mark(NodeMark name) => Mark(name.ToString());
 
-    private void Mark(string what) => _marks[what] = _marks.GetValueOrDefault(what) + 1;
+    private void Mark(string name) => _marks[name] = _marks.GetValueOrDefault(name) + 1;
 
     private int DrawDrift() => _options.DriftMax == 0 ? 0 : _seeds.Next(0, _options.DriftMax * 2) - _options.DriftMax;
 
-    private void Count(string what) => _tally[what] = _tally.GetValueOrDefault(what) + 1;
+    private void Count(string name) => _tally[name] = _tally.GetValueOrDefault(name) + 1;
 
-    private void Trace(string who, string what)
+    private void Trace(string source, string message)
     {
         if (_settings.Trace is { } trace)
         {
             trace(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{_loop.Elapsed.TotalMilliseconds, 10:0.000} {who, -8} {what}"
+                    $"{_loop.Elapsed.TotalMilliseconds, 10:0.000} {source, -8} {message}"
                 )
             );
         }

@@ -3,16 +3,17 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>The options of one seed's world, chosen once and printed in the report.</summary>
+/// <summary>The simulation options that a seed chooses at the start of a run. They are printed in the report.</summary>
 internal sealed class NodeWorldOptions
 {
-    // Faults of stored states are drawn separately (NodeWorld.DrawStateFault).
+    // Faults of on-disk states are generated separately (NodeWorld.DrawStateFault).
     private static readonly NodeFault[] Kinds =
     [
         .. Enum.GetValues<NodeFault>().Where(static kind => kind < NodeFault.StateError),
     ];
 
-    // The lowest limit is less than one group's cache of old entries. In production, that would take a thousand groups.
+    // The lowest limit is smaller than one group's cache of old entries. In production, such memory pressure would
+    // require a thousand groups.
     private static readonly long[] LowReceiveLimits = [64 << 10, 3 << 20, 4 << 20];
 
     private readonly int[] _weights = new int[Kinds.Length];
@@ -58,17 +59,17 @@ internal sealed class NodeWorldOptions
 
         IsStateStored = random.Chance(400);
 
-        // The fault atlas. Only one disk is corrupted, and everything committed must also be on another: there are at
-        // least three full members, none leaves, and no witness joins, since a witness acknowledges data that it
-        // doesn't store.
+        // Limit corruption so that the cluster can always recover (a "fault atlas"). Only one disk is corrupted, and
+        // every committed entry must also be on another disk. So there are at least three full members, no member
+        // leaves, and no witness joins, since a witness acknowledges entries without storing their payloads.
         HasRot = Nodes >= 3 && random.Chance(150);
         if (HasRot)
         {
-            Leave(NodeFault.Remove, NodeFault.Replace, NodeFault.Demote, NodeFault.Turnover);
+            Disable(NodeFault.Remove, NodeFault.Replace, NodeFault.Demote, NodeFault.Turnover);
         }
         else
         {
-            Leave(NodeFault.Rot);
+            Disable(NodeFault.Rot);
         }
 
         // A removed node is removed from the first group only and then shut down, so the other groups would lose their
@@ -76,13 +77,13 @@ internal sealed class NodeWorldOptions
         HasGroups = random.Chance(350);
         Gathers = random.Chance(500);
         ReceivedBytesMax = random.Chance(500) ? LowReceiveLimits[random.Next(0, 2)] : 256 << 20;
-        Leave(
+        Disable(
             HasGroups
                 ? [NodeFault.Remove, NodeFault.Replace, NodeFault.Turnover]
                 : [NodeFault.CreateGroup, NodeFault.DeleteGroup]
         );
 
-        void Leave(params ReadOnlySpan<NodeFault> kinds)
+        void Disable(params ReadOnlySpan<NodeFault> kinds)
         {
             foreach (NodeFault kind in kinds)
             {
@@ -103,7 +104,7 @@ internal sealed class NodeWorldOptions
 
     internal int CommandBytesMax { get; }
 
-    /// <summary>The maximum padding of a command after its name, in bytes.</summary>
+    /// <summary>The maximum number of padding bytes after a command's name.</summary>
     internal int PayloadMax { get; }
 
     internal long SnapshotLogBytes { get; }
@@ -138,7 +139,7 @@ internal sealed class NodeWorldOptions
 
     internal TimeSpan CompareInterval { get; }
 
-    /// <summary>Whether state machines keep their state on their own disk.</summary>
+    /// <summary>Whether state machines keep their state on a separate disk, rather than in memory.</summary>
     internal bool IsStateStored { get; }
 
     /// <summary>Whether additional groups are created and written to.</summary>
@@ -162,7 +163,7 @@ internal sealed class NodeWorldOptions
     /// <summary>The maximum duration of a flush or read while no disk is stalled.</summary>
     internal TimeSpan FlushTimeMax { get; }
 
-    /// <summary>The time after which a starting node gives up trying to join.</summary>
+    /// <summary>The time after which a starting node stops trying to join.</summary>
     internal TimeSpan JoinTimeout { get; }
 
     internal SimulatedNetworkOptions Network { get; }
@@ -187,6 +188,13 @@ internal sealed class NodeWorldOptions
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Nodes} nodes, {Clients} clients, T {ElectionTimeout.TotalMilliseconds} ms, segments {SegmentBytes >> 10} KiB, cache {LogCacheBytes >> 10} KiB, payloads to {PayloadMax} B, snapshots at {SnapshotLogBytes} B, trailing {TrailingEntries}, late turns {LateTurns}‰ to {LateMax.TotalMilliseconds} ms, slow applies {SlowApplies}‰ to {SlowApplyMax.TotalMilliseconds} ms, snapshots in {SnapshotTimeMax.TotalMilliseconds} ms, faults each {FaultPause.TotalMilliseconds} ms, calls each {CallPause.TotalMilliseconds} ms, {OutstandingMax} at once, walls off by {WallErrorMax}, sessions {SessionLifetime}, comparisons each {CompareInterval.TotalMilliseconds} ms, states {(IsStateStored ? "on disks" : "in memory")}{(HasGroups ? ", more groups" : "")}{(HasRot ? ", one disk rots" : "")}{(Gathers ? ", threads gather" : "")}, {ReceivedBytesMax >> 10} KiB received, clocks off by {DriftMax / 1000.0}‰, flushes to {FlushTimeMax.TotalMilliseconds} ms, joins in {JoinTimeout.TotalSeconds} s, latency to {Network.LatencyMax.TotalMilliseconds} ms, slow {Network.SlowPerMille}‰ to {Network.SlowMax.TotalMilliseconds} ms, split {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}"
+            $"{Nodes} nodes, {Clients} clients, election timeout {ElectionTimeout.TotalMilliseconds} ms, segments "
+                + $"{SegmentBytes >> 10} KiB, cache {LogCacheBytes >> 10} KiB, payloads up to {PayloadMax} B, "
+                + $"snapshots every {SnapshotLogBytes} B, {TrailingEntries} trailing entries, late turns "
+                + $"{LateTurns}‰ up to {LateMax.TotalMilliseconds} ms, slow applies {SlowApplies}‰ up to "
+                + $"{SlowApplyMax.TotalMilliseconds} ms, snapshot writes up to {SnapshotTimeMax.TotalMilliseconds} "
+                + $"ms, faults every {FaultPause.TotalMilliseconds} ms, calls every {CallPause.TotalMilliseconds} "
+                + $"ms, {OutstandingMax} concurrent calls, wall clock offset up to {WallErrorMax}, session lifetime "
+                + $"{SessionLifetime}, state comparisons every {CompareInterval.TotalMilliseconds} ms, state {(IsStateStored ? "on disk" : "in memory")}{(HasGroups ? ", multiple groups" : "")}{(HasRot ? ", one disk corrupted" : "")}{(Gathers ? ", inline work" : "")}, receive limit {ReceivedBytesMax >> 10} KiB, clock drift up to {DriftMax / 1000.0}‰, fsync up to {FlushTimeMax.TotalMilliseconds} ms, join timeout {JoinTimeout.TotalSeconds} s, latency up to {Network.LatencyMax.TotalMilliseconds} ms, delayed chunks {Network.SlowPerMille}‰ up to {Network.SlowMax.TotalMilliseconds} ms, split chunks {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}"
         );
 }

@@ -4,12 +4,12 @@ using Graft.Simulation.Disks;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>A simulated machine with its disk, and the node currently running on it.</summary>
+/// <summary>A simulated machine: a disk, and the node that is currently running.</summary>
 internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wallError, int drift)
 {
     internal string Name => name;
 
-    /// <summary>The current disk, which changes when it is replaced.</summary>
+    /// <summary>The current disk. Some faults replace the disk.</summary>
     internal SimulatedDisk Disk { get; set; } = disk;
 
     /// <summary>How much faster than simulated time the monotonic clock runs, in parts per million.</summary>
@@ -33,13 +33,13 @@ internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wa
     internal bool HasFilled { get; set; }
 
     /// <summary>
-    /// The simulated time, in ticks, since which the node has been up and intact as of the last check
-    /// (<see cref="long.MaxValue"/> if it isn't), with its incarnation and that incarnation's total pause time.
+    /// The simulated time, in ticks, since which the node has been up and intact, or <see cref="long.MaxValue"/> if the
+    /// last check found otherwise. Also records the incarnation and that incarnation's total pause time.
     /// </summary>
     internal (long Since, (int Life, long Paused) In) Sound { get; set; } = (long.MaxValue, default);
 
     /// <summary>
-    /// Whether the node once halted at an entry because the process had died every time it applied that entry.
+    /// Whether the node has ever halted at an entry because the process died during every attempt to apply that entry.
     /// </summary>
     internal bool HasHeld { get; set; }
 
@@ -53,7 +53,7 @@ internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wa
     /// <summary>The current incarnation's process, or null before the first start.</summary>
     internal SimulatedProcess? Process { get; set; }
 
-    /// <summary>The node, from the end of startup until it goes down.</summary>
+    /// <summary>The node, or null while starting or down.</summary>
     internal GraftNode? Node { get; set; }
 
     internal ListMachine? Machine { get; set; }
@@ -61,13 +61,15 @@ internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wa
     /// <summary>The state machines of the additional groups that this incarnation knows of.</summary>
     internal SortedDictionary<GroupId, ListMachine> OtherMachines { get; } = [];
 
-    /// <summary>The accompanying machine under test, if it keeps its state on disk.</summary>
+    /// <summary>The state machine under test, or null unless that machine stores state on disk.</summary>
     internal TestedDiskMachine? Tested { get; set; }
 
     /// <summary>The state machine's own on-disk state, or null for an in-memory state machine.</summary>
     internal StoredState? Stored { get; set; }
 
-    /// <summary>An earlier copy of the machine's disks, with the number of writes confirmed at that time.</summary>
+    /// <summary>
+    /// An earlier copy of the machine's disks, with the number of commands known to be applied at that time.
+    /// </summary>
     internal (SimulatedDisk Disk, StoredState? Stored, int Confirmed)? Copy { get; set; }
 
     /// <summary>The node ID, known once the node has run.</summary>
@@ -85,7 +87,7 @@ internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wa
     /// <summary>The number of times that the node was started.</summary>
     internal int StartCount { get; set; }
 
-    /// <summary>The node, unless it's starting, stopping or down.</summary>
+    /// <summary>The node, or null while starting, stopping or down.</summary>
     internal GraftNode? Running => State == NodeState.Running ? Node : null;
 
     /// <summary>Discards all state of the current incarnation.</summary>

@@ -39,7 +39,8 @@ public sealed record SimulationReport
     {
         string sums = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Seeds} seeds, {Simulated:hh\\:mm\\:ss} simulated, {Writes} writes and {Reads} reads answered, {Faults} faults"
+            $"{Seeds} seeds, {Simulated:hh\\:mm\\:ss} simulated, {Writes} writes and {Reads} reads completed, "
+                + $"{Faults} faults"
         );
         return IsLinearizable ? $"linearizable: {sums}" : $"NOT linearizable, seed {FailedSeed}: {Failure} ({sums})";
     }

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>A list machine with its own disk, which resumes from the stored state at startup.</summary>
+/// <summary>A list machine that stores its state on a separate disk, and resumes from that state at startup.</summary>
 /// <param name="history">Notified of each command.</param>
 /// <param name="node">The name of the owning node.</param>
 /// <param name="state">The state that outlives the process.</param>
@@ -41,6 +41,6 @@ internal sealed class StoredListMachine(
 
     public bool TryLeaveOpen() => Length % 4 != 0;
 
-    // Any rule works, as long as all nodes use the same one.
+    // An arbitrary rule. Any rule works, as long as all nodes use the same one.
     public bool StandsAlone(ReadOnlyMemory<byte> command) => command.Length % 16 == 7;
 }

@@ -16,14 +16,16 @@ internal sealed class StoredState(SeededRandom random)
         ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal)
     );
 
-    // The first commit is durable. A state is a prefix of the history's list, so its length fully describes it.
+    // The first commit is durable. A state is always a prefix of the command history, so a length identifies the state.
     private readonly List<Content> _commits = [Nothing];
 
     internal Content Last => _commits[^1];
 
     internal LogIndex Durable => _commits[0].Applied;
 
-    /// <summary>Counts down commits and checkpoints; the one that reaches zero fails. Zero if none will.</summary>
+    /// <summary>
+    /// A countdown of commits and checkpoints. The call that reaches zero fails. Zero if no failure is scheduled.
+    /// </summary>
     internal int CallsUntilError { get; set; }
 
     /// <summary>Whether the state is corrupted, which the next commit, checkpoint or restart detects.</summary>
@@ -32,10 +34,10 @@ internal sealed class StoredState(SeededRandom random)
     /// <summary>Whether a call has thrown since the last restart.</summary>
     internal bool HasFailed { get; private set; }
 
-    /// <summary>Whether that call discarded the state.</summary>
+    /// <summary>Whether the call that threw also discarded the state.</summary>
     internal bool IsGivenUp { get; private set; }
 
-    /// <summary>A new process starts. It finds no state if the state is corrupted.</summary>
+    /// <summary>Handles the start of a new process, which discards a corrupted state.</summary>
     internal void Restart()
     {
         (HasFailed, IsGivenUp) = (false, false);
@@ -75,7 +77,7 @@ internal sealed class StoredState(SeededRandom random)
         _commits.Add(new Content(length, commit.Applied.Index, rows.ToImmutable()));
         if (random.Chance(20))
         {
-            // Simulate the operating system writing the data back on its own.
+            // Simulate background writeback by the operating system.
             Flush();
         }
     }
@@ -92,13 +94,13 @@ internal sealed class StoredState(SeededRandom random)
         {
             Discard();
             (HasFailed, IsGivenUp) = (true, true);
-            throw new InvalidDataException("The stored state is corrupted and has been discarded.");
+            throw new InvalidDataException("The stored state is corrupt and has been discarded.");
         }
 
         if (CallsUntilError > 0 && --CallsUntilError == 0)
         {
             HasFailed = true;
-            throw new IOException("The disk of the stored state has failed.");
+            throw new IOException("I/O error on the disk that stores the state.");
         }
     }
 

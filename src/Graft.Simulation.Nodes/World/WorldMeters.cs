@@ -2,10 +2,10 @@ using System.Diagnostics.Metrics;
 
 namespace Graft.Simulation.Nodes;
 
-/// <summary>Owns the meters of all nodes in a world, and disposes them with it.</summary>
+/// <summary>Owns the meters of all simulated nodes, and disposes them at the end of the run.</summary>
 /// <remarks>
-/// The framework keeps each meter alive until it is disposed, along with everything that it observes: a killed node,
-/// its disk and its world.
+/// The framework keeps an undisposed meter alive, along with every object that the meter observes: a killed node, the
+/// node's disk and the whole simulation.
 /// </remarks>
 internal sealed class WorldMeters : IMeterFactory
 {

@@ -5,9 +5,9 @@ namespace Graft.Simulation.Core;
 
 /// <summary>A node's simulated disk: the durable state, and the pending writes that may survive a crash.</summary>
 /// <remarks>
-/// Persist requests are atomic and take effect in order, as <see cref="PersistOrder"/> requires of a host. Receipts can
-/// still arrive out of order. A crash may keep any prefix of the writes that includes the contiguously acknowledged
-/// ones.
+/// Persist requests are atomic and take effect in order, as <see cref="PersistOrder"/> requires of a host. Completion
+/// receipts can still arrive out of order. A crash may keep any prefix of the writes that includes the contiguously
+/// acknowledged ones.
 /// </remarks>
 public sealed class CoreDisk
 {
@@ -124,7 +124,7 @@ public sealed class CoreDisk
 
         _entries.RemoveAll(entry => entry.Id.Index > intact);
 
-        // On repeated corruption, the earlier marker still stands for acknowledgements made before the first loss.
+        // The earlier marker still covers the acknowledgements that were made before the first corruption.
         EntryId? known = Lost is { } earlier && earlier.HighestAcknowledged is not { } ? null : highest;
         if (Lost is { HighestAcknowledged: { } mark } && mark.IsAtLeastAsUpToDateAs(highest))
         {
@@ -135,8 +135,7 @@ public sealed class CoreDisk
     }
 
     /// <summary>
-    /// Loses the whole log, including the term and vote stored in it. Also drops the snapshot, which is useless on its
-    /// own.
+    /// Loses the whole log, including the term and vote. Also drops the snapshot, which is useless without the log.
     /// </summary>
     public void LoseLog()
     {
@@ -167,10 +166,10 @@ public sealed class CoreDisk
     public void CompactTo(LogIndex index)
     {
         Invariant.Check(Snapshot is not null && Snapshot.Snapshot.Last.Index >= index);
-        int gone = 0;
-        while (gone < _entries.Count && _entries[gone].Id.Index <= index)
+        int removed = 0;
+        while (removed < _entries.Count && _entries[removed].Id.Index <= index)
         {
-            LogEntry entry = _entries[gone++];
+            LogEntry entry = _entries[removed++];
             LogStart = entry.Id;
             if (entry.Membership is { } membership)
             {
@@ -178,13 +177,14 @@ public sealed class CoreDisk
             }
         }
 
-        _entries.RemoveRange(0, gone);
+        _entries.RemoveRange(0, removed);
     }
 
     /// <summary>Increments the incarnation and returns the state that a starting core recovers.</summary>
     /// <remarks>
-    /// If the log doesn't contain the snapshot's last entry (it ends earlier, or a crash interrupted the two steps of
-    /// an install), it is discarded, as the core does. New entries then follow the snapshot.
+    /// The log may lack the snapshot's last entry, because the log ends earlier or a crash occurred between the two
+    /// steps of a snapshot install. In that case the log is discarded, as in the core, and new entries follow the
+    /// snapshot.
     /// </remarks>
     public RestoredState Restore()
     {

@@ -7,9 +7,9 @@ namespace Graft.Simulation.Core;
 /// obligation of <see cref="Ready"/>.
 /// </summary>
 /// <remarks>
-/// It makes no decisions about timing, ordering or loss. The driver (the random world, a script or a directed test)
-/// delivers <see cref="Outbox"/>, completes <see cref="CoreDisk.Pending"/> and calls <see cref="Turn"/> after each
-/// batch of inputs.
+/// The host makes no decisions about timing, ordering or loss. The driver (the random simulation, a script or a
+/// directed test) delivers <see cref="Outbox"/>, completes <see cref="CoreDisk.Pending"/> and calls <see cref="Turn"/>
+/// after each batch of inputs.
 /// </remarks>
 public sealed class CoreNode
 {
@@ -310,8 +310,8 @@ public sealed class CoreNode
         bool isWanted = Core.SnapshotReceived(image.Snapshot.Last, now);
         if (isWanted)
         {
-            // If this one isn't wanted, keep any earlier snapshot, whose write a full disk may have rejected and which
-            // awaits a retry.
+            // Replace the stored image only if the core wants the new one. An earlier image may still be needed to
+            // retry a write that a full disk rejected.
             _received = image;
         }
 
@@ -362,7 +362,7 @@ public sealed class CoreNode
         return true;
     }
 
-    // Returns the last index before the next command.
+    // Returns the last index that a full disk can store, which is the index before the next command.
     private LogIndex FindStorable()
     {
         LogIndex last = Core.OrderedIndex;
@@ -441,10 +441,10 @@ public sealed class CoreNode
         EntryId start = Core.Log.Base;
         if (start.Index > _logStart.Index)
         {
-            ulong gone = start.Index - _logStart.Index;
-            if (gone <= (ulong)_log.Count && (gone == 0 || _log[(int)gone - 1].Id == start))
+            ulong compacted = start.Index - _logStart.Index;
+            if (compacted <= (ulong)_log.Count && (compacted == 0 || _log[(int)compacted - 1].Id == start))
             {
-                _log.RemoveRange(0, (int)gone);
+                _log.RemoveRange(0, (int)compacted);
             }
             else
             {

@@ -25,7 +25,8 @@ public sealed class DiskWrite
     internal bool HasCommands => Array.Exists(Entries, static entry => entry.IsCommand);
 
     /// <summary>
-    /// Whether the receipt has been issued. The write can still be lost while an earlier write is not durable.
+    /// Whether the completion receipt has been issued. The write can still be lost while an earlier write is not
+    /// durable.
     /// </summary>
     public bool IsDone { get; internal set; }
 }

@@ -5,8 +5,8 @@ internal enum EventKind : byte
 {
     None,
 
-    // Node events. They wait while the node is paused, and are dropped if it crashes, except for deliveries, which
-    // reach its next incarnation.
+    // Node events. They wait while the node is paused, and are dropped if the node crashes. Deliveries are the
+    // exception: they reach the next incarnation.
     Deliver,
     Tick,
     DiskDone,
@@ -27,7 +27,7 @@ internal enum EventKind : byte
     ChangeMembers,
     FailStorage,
 
-    // Events in the surrounding world.
+    // Events that the simulator handles itself, even while the node is paused.
     Resume,
     Restart,
     CrashNow,

@@ -19,10 +19,10 @@ internal sealed class EventQueue(SeededRandom ties)
 
     internal int Count { get; private set; }
 
-    internal void Add(long at, EventKind kind, int node, int life, ulong argument)
+    internal void Add(long at, EventKind kind, int node, int incarnation, ulong argument)
     {
         ulong tie = ties.NextUInt64() >> CountBits;
-        var added = new SimEvent(at, (tie << CountBits) | ++_scheduled, kind, (byte)node, life, argument);
+        var added = new SimEvent(at, (tie << CountBits) | ++_scheduled, kind, (byte)node, incarnation, argument);
         if (Count == _heap.Length)
         {
             Array.Resize(ref _heap, Count * 2);

@@ -14,8 +14,8 @@ internal sealed class HeldAppends
     internal int To { get; private set; }
 
     /// <summary>
-    /// A generation counter, incremented at each begin and end, so that a release scheduled for an earlier hold is
-    /// ignored.
+    /// A generation counter, incremented whenever a hold begins or ends, so that a release scheduled for an earlier
+    /// hold is ignored.
     /// </summary>
     internal ulong Number { get; private set; }
 

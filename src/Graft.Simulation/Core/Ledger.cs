@@ -9,13 +9,16 @@ namespace Graft.Simulation.Core;
 /// <para>It knows nothing about the protocol. It checks these properties:</para>
 /// <list type="number">
 /// <item>No two nodes apply different entries at the same index, across all incarnations, snapshots and disks.</item>
-/// <item>A payload is applied at the index and term that the proposing leader was given, or not at all. So a rejected
-/// proposal never appears, none appears twice, and nothing appears without having been proposed.</item>
-/// <item>States at the same index are equal, however each node reached its state.</item>
-/// <item>A read sees everything that any node knew to be committed when the read began. This is stronger than
-/// linearizability, which only counts writes acknowledged to clients, and costs one comparison. It holds for Raft
-/// because the leader that confirms a read either has those entries in its log before the first entry of its term, or
-/// committed them itself.</item>
+/// <item>
+/// A payload is applied at the index and term that the leader assigned to the proposal, or not at all. So a rejected
+/// proposal never appears, no proposal appears twice, and nothing appears without having been proposed.
+/// </item>
+/// <item>States at the same index are equal, whether they came from the log or from a snapshot.</item>
+/// <item>
+/// A read sees everything that any node knew to be committed when the read began. This is stronger than
+/// linearizability, which only counts writes acknowledged to clients, and costs one comparison. The property holds for
+/// Raft because the leader that confirms a read either had those entries when elected, or committed them itself.
+/// </item>
 /// <item>There is at most one leader per term, across all incarnations.</item>
 /// </list>
 /// </remarks>
@@ -57,15 +60,20 @@ internal sealed class Ledger
 
     internal void RecordCommitted(LogIndex commit) => HighestCommitted = LogIndex.Max(HighestCommitted, commit);
 
-    internal void RecordLeader(Term term, NodeId leader, Incarnation life)
+    internal void RecordLeader(Term term, NodeId leader, Incarnation incarnation)
     {
         if (_leaders.TryGetValue(term.Value, out (NodeId Leader, Incarnation Life) known))
         {
-            Violation.Unless(known == (leader, life), "one leader per term", known, leader);
+            Violation.Unless(
+                known == (leader, incarnation),
+                "there must be at most one leader per term",
+                known,
+                leader
+            );
         }
         else
         {
-            _leaders.Add(term.Value, (leader, life));
+            _leaders.Add(term.Value, (leader, incarnation));
         }
     }
 
@@ -77,13 +85,13 @@ internal sealed class Ledger
         int position = (int)(entry.Id.Index.Value - 1);
         if (position >= _ids.Count)
         {
-            Violation.Unless(position == _ids.Count, "entries are applied without a gap", entry, _ids.Count);
+            Violation.Unless(position == _ids.Count, "entries must be applied without a gap", entry, _ids.Count);
             _ids.Add(entry.Id);
         }
 
         Violation.Unless(
             _ids[position] == entry.Id,
-            "all nodes apply the same entry at one index",
+            "all nodes must apply the same entry at a given index",
             _ids[position],
             (node, entry)
         );
@@ -96,23 +104,23 @@ internal sealed class Ledger
         {
             Violation.Unless(
                 _payloads[position] == entry.Payload,
-                "all nodes apply the same payload at one index",
+                "all nodes must apply the same payload at a given index",
                 _payloads[position],
                 (node, entry)
             );
             return;
         }
 
-        Violation.Unless(position == _payloads.Count, "payloads are applied without a gap", entry, _payloads.Count);
+        Violation.Unless(position == _payloads.Count, "payloads must be applied without a gap", entry, _payloads.Count);
         Violation.Unless(
             entry.Payload < (ulong)_proposed.Count,
-            "only what was proposed is applied",
+            "only proposed payloads may be applied",
             entry,
             _proposed.Count
         );
         Violation.Unless(
             entry.Payload == 0 || _proposed[(int)entry.Payload] == entry.Id,
-            "a payload is applied where its proposer was told, or nowhere",
+            "a payload must be applied at the index and term assigned to its proposal, or not at all",
             entry.Payload == 0 ? default : _proposed[(int)entry.Payload],
             (node, entry)
         );
@@ -121,7 +129,9 @@ internal sealed class Ledger
         _digests.Add(_state.Digest);
     }
 
-    /// <summary>Checks a node's state against the history, regardless of how the node reached it.</summary>
+    /// <summary>
+    /// Checks a node's state against the history, whether the state came from the log or from a snapshot.
+    /// </summary>
     internal void CheckState(NodeId node, StateImage state)
     {
         if (state.Applied == LogIndex.Zero)
@@ -132,13 +142,13 @@ internal sealed class Ledger
         int position = (int)(state.Applied.Value - 1);
         Violation.Unless(
             position < _digests.Count,
-            "no state is ahead of what was applied",
+            "a state must not be ahead of the applied entries",
             (node, state),
             _digests.Count
         );
         Violation.Unless(
             _digests[position] == state.Digest,
-            "states at one index are equal",
+            "states at the same index must be equal",
             (node, state),
             _digests[position]
         );
@@ -147,7 +157,7 @@ internal sealed class Ledger
     /// <summary>Records that a write was acknowledged to a client, and so must stay at this index forever.</summary>
     internal void RecordAcknowledged(LogIndex index)
     {
-        Violation.Unless(index <= HighestCommitted, "what is acknowledged is committed", index, HighestCommitted);
+        Violation.Unless(index <= HighestCommitted, "an acknowledged write must be committed", index, HighestCommitted);
         HighestAcknowledged = LogIndex.Max(HighestAcknowledged, index);
         Acknowledged++;
     }
@@ -157,11 +167,16 @@ internal sealed class Ledger
     {
         Violation.Unless(
             result.Index >= read.Floor,
-            "a read sees what was committed before it began",
+            "a read must see every entry committed before the read began",
             (node, result),
             read
         );
-        Violation.Unless(served >= result.Index, "a read is served once its index is applied", (node, result), served);
+        Violation.Unless(
+            served >= result.Index,
+            "a read must not be served before its read index is applied",
+            (node, result),
+            served
+        );
         ReadsServed++;
     }
 }

@@ -3,7 +3,8 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// The simulated links between nodes, with per-direction delay, loss, duplication, reordering, cuts and clogs.
+/// The simulated links between nodes, with per-direction delay, loss, duplication, reordering, cuts and clogs. A clog
+/// holds messages back for a while.
 /// </summary>
 internal sealed class Network
 {

@@ -3,7 +3,8 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// Checks that every outgoing message's claims would still be true of the disk after an immediate crash.
+/// Checks that every outgoing message, such as a vote or an acknowledgement, would still be backed by the disk after an
+/// immediate crash.
 /// </summary>
 /// <remarks>
 /// This is the simulator's most valuable property: about fifteen known bugs in Raft implementations violate only this
@@ -29,8 +30,8 @@ public static class PromiseCheck
 
         if (core.Term > message.Term)
         {
-            // The message is from an earlier term, in which it would have held after a crash. Overwriting in a newer
-            // term breaks no promise.
+            // The message is from an earlier term, during which its claim would have survived a crash. Overwriting the
+            // state in a newer term doesn't violate that claim.
             return;
         }
 
@@ -53,7 +54,8 @@ public static class PromiseCheck
         }
     }
 
-    // A campaign that ended within its own input batch makes no claim, because the replies will find no candidate.
+    // Checks the last log entry that a candidate advertises. Skip the check if the campaign ended within the same input
+    // batch, because the node will ignore the replies.
     private static void CheckOffer(in Message message, RaftCore core, CoreDisk disk)
     {
         if (core.Role is Role.PreCandidate or Role.Candidate)

@@ -1,6 +1,6 @@
 namespace Graft.Simulation.Core;
 
-/// <summary>The node that a directed fault sends repeated reads to for a period.</summary>
+/// <summary>The node that receives repeated reads during a scripted fault scenario.</summary>
 internal sealed class ReadTarget
 {
     internal int Slot { get; private set; } = -1;

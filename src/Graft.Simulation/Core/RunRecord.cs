@@ -16,8 +16,8 @@ internal sealed class RunRecord
 
     /// <summary>Counts an event, and fails if too many occur in a short time.</summary>
     /// <remarks>
-    /// No other check detects a core that keeps asking to be woken immediately, because they all depend on time
-    /// passing.
+    /// No other check detects a core that keeps asking to be woken immediately, because the other checks all depend on
+    /// time passing.
     /// </remarks>
     internal void Count(long time, long electionTimeout)
     {
@@ -27,7 +27,7 @@ internal sealed class RunRecord
         }
 
         _counted++;
-        Violation.Unless(_counted < AtOnceMax, "nobody is busy without end", _counted, time);
+        Violation.Unless(_counted < AtOnceMax, "nodes must not busy-loop", _counted, time);
     }
 
     internal void Mix(ulong value)

@@ -1,6 +1,8 @@
 namespace Graft.Simulation.Core;
 
-/// <summary>Settings for running a seed. They don't change what happens in the run, only its length.</summary>
+/// <summary>
+/// Settings for running a seed. They control the length of the run, and the seed determines everything else.
+/// </summary>
 public sealed class RunSettings
 {
     /// <summary>Whether machines lose their stored data after the cluster has settled.</summary>

@@ -27,7 +27,7 @@ internal sealed class SimNode(int slot, CoreDisk disk, bool isWitness)
     /// <summary>Incremented at each start and crash. Events scheduled for another incarnation are dropped.</summary>
     internal int Life { get; set; } = 1;
 
-    /// <summary>Whether the disk, and with it the node's identity, is permanently lost.</summary>
+    /// <summary>Whether the disk, including the node's identity, is permanently lost.</summary>
     internal bool IsWiped { get; set; }
 
     /// <summary>Whether the node was removed and shut down.</summary>
@@ -45,7 +45,7 @@ internal sealed class SimNode(int slot, CoreDisk disk, bool isWitness)
     /// The index of the configuration that added this node as a non-voter. The node must not become a voter before it
     /// has that entry.
     /// </summary>
-    internal LogIndex BroughtInAt { get; set; }
+    internal LogIndex AddedAt { get; set; }
 
     /// <summary>Reads in progress, by id.</summary>
     internal Dictionary<ulong, OpenRead> Reads { get; } = [];
@@ -111,7 +111,7 @@ internal sealed class SimTransfer
     /// </summary>
     internal bool IsNew { get; set; }
 
-    /// <summary>Whether this machine is campaigning because it was told to take over.</summary>
+    /// <summary>Whether this machine is campaigning as the target of a leadership transfer.</summary>
     internal bool IsCampaigning { get; set; }
 }
 
@@ -123,7 +123,7 @@ internal sealed class SimFetch
     internal long Bytes { get; set; }
 
     /// <summary>
-    /// The condition that the next fetched snapshot waits for, up to a deadline, before it is passed to the core.
+    /// The condition that must hold before the next fetched snapshot is passed to the core. The wait has a deadline.
     /// </summary>
     internal SnapshotDeliveryTiming HandIn { get; set; }
 
@@ -159,17 +159,18 @@ internal sealed class SimHealth
     /// <summary>The highest committed index at the time of the last data loss.</summary>
     internal LogIndex LostThrough { get; set; }
 
-    /// <summary>The number of consecutive checks at which the machine had recovered that data.</summary>
+    /// <summary>The number of consecutive checks at which the machine had recovered the lost data.</summary>
     internal int HealedChecks { get; set; }
 
     /// <summary>
-    /// Whether the machine has had that data for long enough to count as healed, regardless of what it reports.
+    /// Whether the machine has had the recovered data for long enough to count as healed, even if the core still
+    /// reports a repair.
     /// </summary>
     internal bool IsHealed { get; set; }
 
     /// <summary>
-    /// Since when the machine has been up and intact as of the last check (<see cref="long.MaxValue"/> if it isn't),
-    /// and in which incarnation.
+    /// The time since which the machine has been up and intact, or <see cref="long.MaxValue"/> if the last check found
+    /// otherwise. Also records the incarnation.
     /// </summary>
     internal (long Since, int Life) Sound { get; set; } = (long.MaxValue, 0);
 }
@@ -181,11 +182,11 @@ internal sealed class SimSeen
 
     internal LogIndex Commit { get; set; }
 
-    /// <summary>The index of the configuration that it was last seen leading.</summary>
+    /// <summary>The index of the configuration under which the machine was last seen as leader.</summary>
     internal LogIndex LedMembershipIndex { get; set; }
 
     /// <summary>
-    /// The last time, on its own clock, that the leader was granted a grace period for its quorum check.
+    /// The last time, on the node's clock, that the leader was granted a grace period for the quorum check.
     /// </summary>
     internal Instant PausedAt { get; set; } = Instant.DistantPast;
 

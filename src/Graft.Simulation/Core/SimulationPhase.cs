@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Core;
 
-/// <summary>A world's current phase, and its progress within that phase.</summary>
+/// <summary>The current phase of a simulation, and the progress within that phase.</summary>
 internal sealed class SimulationPhase
 {
     internal int Number { get; private set; } = 1;
@@ -20,7 +20,9 @@ internal sealed class SimulationPhase
     /// <summary>When the healed subset was last seen with a leader.</summary>
     internal long LastLed { get; set; }
 
-    /// <summary>Whether, from the second phase on, the nodes differ only in their own random choices.</summary>
+    /// <summary>
+    /// Whether, from the second phase on, all nodes have the same latencies and differ only in their random choices.
+    /// </summary>
     internal bool IsEven { get; set; }
 
     internal bool IsOver { get; set; }
@@ -35,7 +37,8 @@ internal sealed class SimulationPhase
     internal int LossesLeft { get; set; } = -1;
 
     /// <summary>
-    /// Whether the scenario has run in which a leader is paused while more is lost than a cluster can survive.
+    /// Whether the final scenario has started, in which a leader is paused while more data is lost than a cluster can
+    /// tolerate.
     /// </summary>
     internal bool HasSlept { get; set; }
 

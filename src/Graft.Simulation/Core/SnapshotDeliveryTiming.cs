@@ -1,8 +1,8 @@
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// When a host passes a fully received snapshot to its core. A host verifies and fsyncs the snapshot first, and the log
-/// keeps growing meanwhile.
+/// When a host passes a fully received snapshot to the core. A real host verifies and fsyncs the snapshot first, and
+/// the log keeps growing meanwhile.
 /// </summary>
 internal enum SnapshotDeliveryTiming
 {
@@ -12,7 +12,7 @@ internal enum SnapshotDeliveryTiming
     OnceOutgrown,
 
     /// <summary>
-    /// Once entries past the snapshot are durable and thus acknowledged, so that losing them would break a promise.
+    /// Once entries past the snapshot are durable and thus acknowledged, so that the node must not lose them.
     /// </summary>
     OnceAcknowledged,
 

@@ -6,8 +6,8 @@ namespace Graft.Simulation.Core;
 
 /// <summary>The configuration of one seed: the cluster, the core options, and the kinds and rates of faults.</summary>
 /// <remarks>
-/// Chosen at random for each seed, because a fixed mix finds only the bugs that suit it. Some bugs need quiet disks and
-/// a chaotic network, some the reverse, and most need an option at an extreme value.
+/// Chosen at random for each seed (swarm testing), because a fixed mix of faults misses many bugs. Some bugs need quiet
+/// disks and a chaotic network, some the reverse, and most need an option at an extreme value.
 /// </remarks>
 internal sealed class SwarmOptions
 {
@@ -138,27 +138,33 @@ internal sealed class SwarmOptions
         var text = new StringBuilder();
         text.Append(
             CultureInfo.InvariantCulture,
-            $"voters={Voters} learners={Learners} witnesses={Witnesses} T={Ms(ElectionTimeout)} heartbeat={Ms(Heartbeat)} notice={Ms(NoticeDelay)} rest={(RestAfter is null ? "never" : Ms(RestAfter))}"
+            $"voters={Voters} learners={Learners} witnesses={Witnesses} T={Ms(ElectionTimeout)} "
+                + $"heartbeat={Ms(Heartbeat)} notice={Ms(NoticeDelay)} "
+                + $"rest={(RestAfter is null ? "never" : Ms(RestAfter))}"
         );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" drift={DriftPerMille}‰ message={MessageEntriesMax}e/{MessageBytesMax}B window={WindowMessagesMax}m/{WindowEntriesMax}e/{WindowBytesMax}B"
+            $" drift={DriftPerMille}‰ message={MessageEntriesMax}e/{MessageBytesMax}B "
+                + $"window={WindowMessagesMax}m/{WindowEntriesMax}e/{WindowBytesMax}B"
         );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" entry={EntryBytesMax}B uncommitted={UncommittedEntriesMax} reads={ReadsPendingMax} snapshotStall={Ms(SnapshotStall)} diskStall={Ms(DiskStall)}"
+            $" entry={EntryBytesMax}B uncommitted={UncommittedEntriesMax} reads={ReadsPendingMax} "
+                + $"snapshotStall={Ms(SnapshotStall)} diskStall={Ms(DiskStall)}"
         );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" latency={Ms(Latency)}+{JitterPercent}% loss={LossPerMille}‰ dup={DuplicatePerMille}‰ late={LatePerTenThousand}‱ stray={MisdeliverPerTenThousand}‱ reorder={IsReordering}"
+            $" latency={Ms(Latency)}+{JitterPercent}% loss={LossPerMille}‰ dup={DuplicatePerMille}‰ "
+                + $"late={LatePerTenThousand}‱ stray={MisdeliverPerTenThousand}‱ reorder={IsReordering}"
         );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" disk={Ms(DiskLatency)}{(IsDiskReordering ? " unordered" : "")}{(FillsDisks ? " full at times" : "")} batched={BatchedPerMille}‰ slowLoad={SlowLoadPerMille}‰ lateTick={LateTickPerMille}‰"
+            $" disk={Ms(DiskLatency)}{(IsDiskReordering ? " unordered" : "")}{(FillsDisks ? " sometimes full" : "")} batched={BatchedPerMille}‰ slowLoad={SlowLoadPerMille}‰ lateTick={LateTickPerMille}‰"
         );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" clients={Ms(ClientInterval)} payload={PayloadBytes}B readShare={ReadPercent}% nemesis={Ms(NemesisInterval)} downMax={DownMax} faults=["
+            $" clients={Ms(ClientInterval)} payload={PayloadBytes}B readShare={ReadPercent}% "
+                + $"nemesis={Ms(NemesisInterval)} downMax={DownMax} faults=["
         );
         string gap = "";
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())
@@ -236,7 +242,8 @@ internal sealed class SwarmOptions
         ClientInterval = ElectionTimeout / Pick(random, 5, 10, 20, 40, 80);
         ReadPercent = Pick(random, 10, 35, 70);
 
-        // Limit the load to half of what the windows allow, because a cluster that never commits proves little.
+        // Limit the load to half of the replication windows' capacity, because a cluster that never commits tests
+        // little.
         long perMessage = Math.Min(MessageEntriesMax, Math.Max(1, MessageBytesMax / Math.Max(1, PayloadBytes)));
         long inFlight = Math.Min(WindowEntriesMax, Math.Max(1, WindowBytesMax / Math.Max(1, PayloadBytes)));
         inFlight = Math.Min(inFlight, perMessage * WindowMessagesMax);
@@ -260,8 +267,8 @@ internal sealed class SwarmOptions
         // Give extra weight to scenarios that random faults alone would rarely produce.
         _weights[(int)FaultKind.Directed] *= 4;
 
-        // Keep these rare: each destroys a machine or its acknowledged data, and the world waits until that is
-        // repaired.
+        // Keep these faults rare: each destroys a machine or acknowledged data, and the simulator must then wait for
+        // the repair.
         _weights[(int)FaultKind.Rot] = Math.Min(4, WeightOf(FaultKind.Rot));
         _weights[(int)FaultKind.Wipe] = Math.Min(2, WeightOf(FaultKind.Wipe));
         if (WeightOf(FaultKind.Wipe) > 0 && WeightOf(FaultKind.Membership) == 0)

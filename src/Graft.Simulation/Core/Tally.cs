@@ -1,8 +1,8 @@
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// Counts how often each rare path was hit and each fault was injected. Totals over many seeds show what was never
-/// exercised.
+/// Counts how often each rare path was hit and each fault was injected. Totals over many seeds reveal the paths and
+/// faults that were never exercised.
 /// </summary>
 public sealed class Tally
 {

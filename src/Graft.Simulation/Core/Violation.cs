@@ -4,7 +4,7 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Core;
 
-/// <summary>Assertions that the world makes about a cluster, as opposed to a core's own invariants.</summary>
+/// <summary>Assertions that the simulator makes about a whole cluster, as opposed to a core's own invariants.</summary>
 internal static class Violation
 {
     /// <exception cref="InvariantViolationException"><paramref name="holds"/> is false.</exception>

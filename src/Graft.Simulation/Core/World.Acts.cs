@@ -9,9 +9,10 @@ public sealed partial class World
     private readonly SimulationPhase _act = new();
 
     /// <summary>
-    /// Advances the current phase. 1: faults. 2: a sufficient subset is healed and must elect a leader. 3: it must
-    /// serve requests and settle. 4: everything is healed and must converge. 5: nothing may change. 6: power is about
-    /// to fail. 7 and 8: a leader is paused, and then more is lost than a cluster can survive.
+    /// Advances the current phase. 1: faults are injected. 2: a sufficient subset is healed and must elect a leader. 3:
+    /// the subset must serve requests and settle. 4: all nodes are healed and must converge. 5: the cluster must stay
+    /// stable. 6: power is about to fail. 7 and 8: a leader is paused, and then more data is lost than a cluster can
+    /// tolerate.
     /// </summary>
     private void Act()
     {
@@ -49,7 +50,7 @@ public sealed partial class World
 
     private void BeginSecondAct()
     {
-        Trace(-1, "the faults stop");
+        Trace(-1, "faults stop");
         Enter(2);
 
         // Common in production but never produced at random: identical machines regain power at the same moment.
@@ -95,20 +96,21 @@ public sealed partial class World
 
         bool takesAll = _random.Acts.Chance(250);
         bool hasWitness = false;
-        List<Membership> ruling = FindPossibleConfigs();
+        List<Membership> configurations = FindPossibleConfigs();
         foreach (SimNode node in order)
         {
             hasWitness |= node.IsWitness;
-            _isChosen[node.Slot] = takesAll || IsJoining(node, ruling) || !HasQuorums(ruling) || !IsAnybodyElectable();
+            _isChosen[node.Slot] =
+                takesAll || IsJoining(node, configurations) || !HasQuorums(configurations) || !IsAnyNodeElectable();
             List<SimNode> chosen = _nodes.FindAll(other => _isChosen[other.Slot] && !other.IsDamaged);
             Demand(
-                !IsWholeMajority(chosen, ruling) || IsAnybodyElectable(),
-                "a whole majority with everything confirmed can elect one of its own",
+                !IsIntactMajority(chosen, configurations) || IsAnyNodeElectable(),
+                "an intact majority with all committed entries must include an electable node",
                 null
             );
         }
 
-        Demand(IsAnybodyElectable(), "with everything healed somebody can be elected", null);
+        Demand(IsAnyNodeElectable(), "a fully healed cluster must include an electable node", null);
         ChooseJoining(order);
         bool isPart = false;
         foreach (SimNode node in order)
@@ -154,27 +156,27 @@ public sealed partial class World
             }
         }
 
-        var ruling = new List<Membership>();
+        var configurations = new List<Membership>();
         foreach (SimNode node in _nodes)
         {
             if (
                 node.Host is { Core: var core }
                 && core.MembershipIndex >= committed
                 && !core.Membership.Members.IsEmpty
-                && !ruling.Contains(core.Membership)
+                && !configurations.Contains(core.Membership)
             )
             {
-                ruling.Add(core.Membership);
+                configurations.Add(core.Membership);
             }
         }
 
-        return ruling;
+        return configurations;
     }
 
     // The leader may promote a joining member at any moment, and the quorum may then depend on it.
-    private static bool IsJoining(SimNode node, List<Membership> ruling)
+    private static bool IsJoining(SimNode node, List<Membership> configurations)
     {
-        foreach (Membership membership in ruling)
+        foreach (Membership membership in configurations)
         {
             if (membership.Find(node.Id) is { Role: MemberRole.Joining })
             {
@@ -185,11 +187,11 @@ public sealed partial class World
         return false;
     }
 
-    private bool HasQuorums(List<Membership> ruling)
+    private bool HasQuorums(List<Membership> configurations)
     {
         bool Counts(NodeId id) =>
             _nodes[(int)id.Value] is { IsDamaged: false, IsUp: true } node && _isChosen[node.Slot];
-        foreach (Membership membership in ruling)
+        foreach (Membership membership in configurations)
         {
             if (!HasQuorum(membership.IncomingVoters, Counts) || !HasQuorum(membership.OutgoingVoters, Counts))
             {
@@ -200,8 +202,8 @@ public sealed partial class World
         return true;
     }
 
-    // With a witness present, a node that can still send could extend the witness's log beyond that of every electable
-    // node.
+    // Impairs a node outside the healed subset. If there is a witness, the node must not be able to send, or it could
+    // extend the witness's log beyond that of every electable node.
     private void Break(SimNode node, bool hasWitness)
     {
         int harm = _random.Acts.Next(0, hasWitness ? 1 : 3);
@@ -210,9 +212,9 @@ public sealed partial class World
             harm switch
             {
                 0 => "stays down",
-                1 => "stays cut off",
-                2 => "stays deaf",
-                _ => "stays mute",
+                1 => "stays isolated",
+                2 => "stays unable to receive",
+                _ => "stays unable to send",
             }
         );
         if (harm == 0)
@@ -220,11 +222,11 @@ public sealed partial class World
             Crash(node, -1);
         }
 
-        // For the same reason, also drop a crashed node's messages in transit.
+        // Isolate a crashed node too, so that messages still in transit can't extend a witness's log.
         Isolate(node.Slot, inward: harm != 3, outward: harm != 2);
     }
 
-    private bool IsAnybodyElectable()
+    private bool IsAnyNodeElectable()
     {
         foreach (SimNode node in _nodes)
         {
@@ -247,7 +249,7 @@ public sealed partial class World
 
         RaftCore core = host.Core;
         LogIndex settled = core.MembershipIndex > core.CommitIndex ? core.MembershipIndex.Previous : core.CommitIndex;
-        bool mayStand =
+        bool mayCampaign =
             core.Membership.Find(node.Id) is { IsVoter: true }
             || core.MembershipAt(settled, out _).Find(node.Id) is { IsVoter: true };
         EntryId last = core.Log.Last;
@@ -255,7 +257,7 @@ public sealed partial class World
             _nodes[(int)id.Value] is { IsDamaged: false, Host: { } voter } other
             && _isChosen[other.Slot]
             && last.IsAtLeastAsUpToDateAs(voter.Core.Log.Last);
-        return mayStand
+        return mayCampaign
             && HasQuorum(core.Membership.IncomingVoters, Grants)
             && HasQuorum(core.Membership.OutgoingVoters, Grants);
     }
@@ -283,11 +285,11 @@ public sealed partial class World
         SimNode? leader = TheLeader();
         if (leader?.Host is not { } host)
         {
-            // Measure from the last time there was a leader, which may have removed itself by finishing a membership
-            // change.
+            // Measure from the last time there was a leader, because that leader may have removed itself by finishing a
+            // membership change.
             Demand(
                 _time - Math.Max(_act.Began, _act.LastLed) <= 25 * _t,
-                "a healed majority has a leader within 25 election timeouts",
+                "a healed majority must elect a leader within 25 election timeouts",
                 null
             );
             return;
@@ -297,13 +299,13 @@ public sealed partial class World
 
         if (host.Core.Log.TermAt(host.Core.CommitIndex) == host.Core.Term && WriteAndRead(leader, host))
         {
-            Trace(leader.Slot, "leads the healed part");
+            Trace(leader.Slot, "is leader of the healed subset");
             Enter(3);
             return;
         }
 
         FindUnsettled(out ulong progress);
-        DemandProgress(progress, "it commits nothing of its own term");
+        DemandProgress(progress, "the leader has not committed an entry from its own term, or accepts no writes");
     }
 
     // Issues a new write, and a read on every healed node.
@@ -330,14 +332,14 @@ public sealed partial class World
 
     private void AwaitSettled(bool isWhole)
     {
-        string? unrest = FindUnsettled(out ulong progress);
-        if (unrest is null)
+        string? unsettled = FindUnsettled(out ulong progress);
+        if (unsettled is null)
         {
             if (isWhole)
             {
                 SimNode leader = TheLeader()!;
                 _act.Settled = (leader.Slot, leader.Host!.Core.Term);
-                Trace(leader.Slot, "all is at rest");
+                Trace(leader.Slot, "the cluster has settled");
                 Enter(5);
             }
             else
@@ -348,23 +350,23 @@ public sealed partial class World
             return;
         }
 
-        DemandProgress(progress, unrest);
+        DemandProgress(progress, unsettled);
     }
 
-    private void DemandProgress(ulong progress, string unrest)
+    private void DemandProgress(ulong progress, string unsettled)
     {
         _act.RecordProgress(progress, _time);
         Demand(
             _time - _act.Progress.At <= 40 * _t,
-            "a healed cluster converges, and moves at least every 40 election timeouts until it has",
-            unrest
+            "a healed cluster must make progress at least every 40 election timeouts until it converges",
+            unsettled
         );
-        Demand(_time - _act.Began <= 5000 * _t, "a healed cluster converges some time", unrest);
+        Demand(_time - _act.Began <= 5000 * _t, "a healed cluster must eventually converge", unsettled);
     }
 
     private void HealAll()
     {
-        Trace(-1, "everything is healed");
+        Trace(-1, "all nodes and links are healed");
         Enter(4);
         _network.Uncut();
         foreach (SimNode node in _nodes)
@@ -383,8 +385,8 @@ public sealed partial class World
     }
 
     /// <summary>
-    /// Returns a description of what hasn't settled yet, or null. Also returns a counter that grows while there is
-    /// progress.
+    /// Describes why the cluster hasn't settled yet, or returns null once settled. Also returns a counter that grows
+    /// while there is progress.
     /// </summary>
     private string? FindUnsettled(out ulong progress)
     {
@@ -403,13 +405,14 @@ public sealed partial class World
 
         if (TheLeader() is not { Host: { } host } leader)
         {
-            return "nobody leads";
+            return "there is no leader";
         }
 
         RaftCore core = host.Core;
         if (core.Membership.IsJoint || core.CommitIndex != core.Log.Last.Index)
         {
-            return $"{leader.Id} has committed {core.CommitIndex} of {core.Log.Last}, in {core.Membership}";
+            return $"{leader.Id} has commit index {core.CommitIndex}, last entry {core.Log.Last} and configuration "
+                + $"{core.Membership}";
         }
 
         foreach (SimNode node in _nodes)
@@ -440,12 +443,13 @@ public sealed partial class World
 
     private static string? FindLag(CoreNode leader, SimNode node, CoreNode host) =>
         host.Core.CommitIndex != leader.Core.CommitIndex || host.State.Applied != leader.Core.CommitIndex
-            ? $"{node.Id} has committed {host.Core.CommitIndex} and applied {host.State.Applied}, its leader {leader.Core.CommitIndex}"
+            ? $"{node.Id} has commit index {host.Core.CommitIndex} and applied index {host.State.Applied}, but "
+                + $"the leader has commit index {leader.Core.CommitIndex}"
         : host.Core.DurableIndex != leader.Core.Log.Last.Index || node.Disk.Pending.Count > 0
-            ? $"{node.Id} has {host.Core.DurableIndex} durable and {node.Disk.Pending.Count} writes pending"
-        : host.Core.IsRepairing ? $"{node.Id} repairs"
+            ? $"{node.Id} has durable index {host.Core.DurableIndex} and {node.Disk.Pending.Count} pending disk writes"
+        : host.Core.IsRepairing ? $"{node.Id} is still repairing its log"
         : node.Reads.Count > 0 ? $"{node.Id} has reads in progress"
-        : host.Wanted is not null ? $"{node.Id} waits for a snapshot"
+        : host.Wanted is not null ? $"{node.Id} is waiting for a snapshot"
         : null;
 
     // Neither removed nodes that keep running nor members that return with a higher term may disrupt the current
@@ -455,7 +459,7 @@ public sealed partial class World
         SimNode leader = _nodes[_act.Settled.Slot];
         Demand(
             leader.IsLeader && leader.Host!.Core.Term == _act.Settled.Term,
-            "once all is at rest nobody is deposed",
+            "the leader and term must not change after the cluster has settled",
             _act.Settled.Term.ToString()
         );
         if (_time - _act.Began < 10 * _t)
@@ -463,17 +467,17 @@ public sealed partial class World
             return;
         }
 
-        string? unrest = FindUnsettled(out _);
-        if (unrest is not null && _time - _act.Began < 15 * _t)
+        string? unsettled = FindUnsettled(out _);
+        if (unsettled is not null && _time - _act.Began < 15 * _t)
         {
             // A request from the fault phase may have arrived just now.
             return;
         }
 
-        Demand(unrest is null, "what came to rest stays at rest", unrest);
+        Demand(unsettled is null, "a settled cluster must stay settled", unsettled);
         Violation.Unless(
             leader.Host!.State.Applied >= _act.Written && leader.Host.State.Applied >= _ledger.HighestAcknowledged,
-            "what was acknowledged is there in the end",
+            "the final state must include all acknowledged writes",
             leader.Host.State,
             (_act.Written, _ledger.HighestAcknowledged)
         );
@@ -496,8 +500,13 @@ public sealed partial class World
             text.Append('\n').Append("    ");
             text.Append(
                 node.Host is { } host
-                    ? $"{node.Id}{(_isChosen[node.Slot] ? "" : " (not healed)")} {host.Core.Role} {host.Core.Term} log {host.Core.Log.Last} durable {host.Core.DurableIndex} commit {host.Core.CommitIndex} applied {host.State.Applied} [{host.Core.Membership}]{(node.IsDamaged ? " damaged" : "")} {host.Core.Status(Now(node)).Explain()}"
-                    : $"{node.Id} {(node.IsWiped ? "destroyed" : node.IsRetired ? "retired" : "down")}, disk ends at {node.Disk.Last}"
+                    ? $"{node.Id}{(_isChosen[node.Slot] ? "" : " (not healed)")} {host.Core.Role} "
+                        + $"{host.Core.Term} log {host.Core.Log.Last} durable {host.Core.DurableIndex} commit "
+                        + $"{host.Core.CommitIndex} applied {host.State.Applied} "
+                        + $"[{host.Core.Membership}]{(node.IsDamaged ? " corrupt" : "")} "
+                        + $"{host.Core.Status(Now(node)).Explain()}"
+                    : $"{node.Id} {(node.IsWiped ? "destroyed" : node.IsRetired ? "retired" : "down")}, last "
+                        + $"entry on disk {node.Disk.Last}"
             );
         }
 

@@ -2,13 +2,13 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Core;
 
-// The fault atlas: limits permanent damage to what the remaining nodes can repair. Beyond that, stalling or losing data
-// would be legitimate, and nothing could be checked.
+// The fault atlas: limits permanent data loss to an amount that the remaining nodes can repair. Beyond that limit,
+// stalling or losing data would be legitimate, and nothing could be checked.
 public sealed partial class World
 {
     /// <summary>
-    /// Whether this node's disk may lose data. Every other relevant machine must be up and intact, and in every
-    /// configuration that may take effect, a quorum without this node must hold everything on its disk.
+    /// Whether this node's disk may lose data. Every other relevant machine must be up and intact. In every
+    /// configuration that may take effect, a quorum without this node must have all of this node's durable entries.
     /// </summary>
     private bool MayDamage(SimNode victim)
     {
@@ -87,7 +87,8 @@ public sealed partial class World
             return;
         }
 
-        // Data that is only in memory can't be corrupted. The crash loses it first, which the other copies also cover.
+        // Only durable data can be corrupted. The crash first discards the data in memory, which the other copies also
+        // cover.
         Crash(node, -1);
         RecordLoss(node);
         CoreDisk disk = node.Disk;
@@ -98,7 +99,8 @@ public sealed partial class World
             bool isMarkKnown = _random.Nemesis.Chance(500);
             Trace(
                 node.Slot,
-                $"the last {lost} entries of its log have rotted{(isMarkKnown ? "" : ", and the mark of what it acknowledged")}"
+                $"the last {lost} log entries are "
+                    + $"corrupted{(isMarkKnown ? "" : ", and so is the marker for the highest acknowledged entry")}"
             );
             disk.Rot(new LogIndex(disk.Last.Index.Value - lost), isMarkKnown);
             _tally.Hit(FaultKind.Rot);
@@ -124,7 +126,7 @@ public sealed partial class World
         }
 
         Crash(node, -1);
-        Trace(node.Slot, "is destroyed with its disk");
+        Trace(node.Slot, "is destroyed, including its disk");
         _tally.Hit(FaultKind.Wipe);
         node.IsWiped = true;
         CallNode(PickLeader(), EventKind.ChangeMembers, 0);

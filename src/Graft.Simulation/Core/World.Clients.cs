@@ -11,8 +11,8 @@ public sealed partial class World
 
     private readonly ReadTarget _readTarget = new();
 
-    // No writes until this time, because a growing log would stop any node that was cut off for a while from winning an
-    // election.
+    // Clients don't write until this time, because a growing log would stop any node that was partitioned for a while
+    // from winning an election.
     private long _quietUntil;
     private int _lastLeader = -1;
 
@@ -130,7 +130,10 @@ public sealed partial class World
         MembershipProposal proposal = core.ProposeMembership(change, expected, now);
         if (_trace is not null)
         {
-            Trace(node.Slot, $"change [{change}]: {(proposal.IsAppended ? proposal.Entry : proposal.Refusal)}");
+            Trace(
+                node.Slot,
+                $"membership change [{change}]: {(proposal.IsAppended ? proposal.Entry : proposal.Refusal)}"
+            );
         }
 
         if (proposal.IsAppended)
@@ -138,7 +141,7 @@ public sealed partial class World
             _tally.Hit(FaultKind.Membership);
             Violation.Unless(
                 core.Log.TermAt(core.CommitIndex) == core.Term,
-                "no change of members before a commit in the leader's own term",
+                "a leader must commit an entry from its own term before changing the membership",
                 core.Term,
                 core.CommitIndex
             );
@@ -325,8 +328,8 @@ public sealed partial class World
 
     private static long Exponential(SeededRandom random, long mean)
     {
-        // Avoid a logarithm, whose last bits differ between machines. Use the length of a run of coin flips, plus a
-        // fraction.
+        // Approximate an exponential distribution without a logarithm, whose last bits differ between machines. Use the
+        // length of a run of coin flips, plus a fraction.
         int halves = System.Numerics.BitOperations.LeadingZeroCount(random.NextUInt64() | 1);
         long half = Math.Max(1, mean * 693 / 1000);
         return (halves * half) + (long)random.NextBelow((ulong)half);

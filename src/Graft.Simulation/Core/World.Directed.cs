@@ -23,10 +23,10 @@ public sealed partial class World
                 LagBehindSnapshot(leader);
                 break;
             case 2:
-                HandOverDeaf(leader);
+                TransferWithoutReceiving(leader);
                 break;
             case 3:
-                AnswersHeldThenCutOff(leader);
+                DelayRepliesThenPartition(leader);
                 break;
             case 4:
                 BridgeRestarts(leader);
@@ -47,7 +47,7 @@ public sealed partial class World
                 DeafWhenOthersCampaign(leader);
                 break;
             case 10:
-                AnswersAcrossRestart(leader);
+                RepliesAcrossRestart(leader);
                 break;
             case 11:
                 TurnOver(leader);
@@ -100,8 +100,8 @@ public sealed partial class World
         }
     }
 
-    // One follower misses entries that all other nodes then compact. It often has its own log tail from an earlier
-    // term.
+    // One follower misses entries that all other nodes then compact. The follower often has a conflicting log suffix
+    // from an earlier term.
     private void LagBehindSnapshot(SimNode leader)
     {
         if (Follower(leader) is not { } follower)
@@ -111,7 +111,7 @@ public sealed partial class World
 
         _network.Uncut();
         Isolate(follower.Slot, inward: true, outward: _random.Nemesis.Chance(500));
-        Trace(follower.Slot, "is cut off and misses a snapshot");
+        Trace(follower.Slot, "is partitioned while the other nodes compact their logs");
         long length = Span(_t / 2, _t * 6);
         foreach (SimNode node in _nodes)
         {
@@ -134,8 +134,9 @@ public sealed partial class World
         }
     }
 
-    // The old leader hears nothing from its successor for a while, and receives reads.
-    private void HandOverDeaf(SimNode leader)
+    // After a leadership transfer, the old leader gets no messages from other nodes for a while, but still gets client
+    // reads.
+    private void TransferWithoutReceiving(SimNode leader)
     {
         CallNode(leader.Slot, EventKind.Transfer, 0);
         long length = Span(_t / 4, _t * 2);
@@ -144,10 +145,10 @@ public sealed partial class World
     }
 
     // A heartbeat round reaches all followers, but their replies are delayed. After that, neither side hears from the
-    // other. A lease measured from the replies would outlive the followers' promises.
-    private void AnswersHeldThenCutOff(SimNode leader)
+    // other. A lease measured from the arrival of the replies would outlast the followers' promise not to vote.
+    private void DelayRepliesThenPartition(SimNode leader)
     {
-        Trace(leader.Slot, "is answered late and then no more");
+        Trace(leader.Slot, "gets delayed replies, and is then partitioned");
         _network.Uncut();
         long hold = _t * _random.Nemesis.Next(40, 85) / 100;
         ClogInto(leader.Slot, hold);
@@ -159,7 +160,7 @@ public sealed partial class World
         HealLater(_t * 4);
         if (_random.Nemesis.Chance(700) && Follower(leader) is { } follower)
         {
-            // The earliest time at which a node that keeps its promise may campaign. Random timeouts would usually be
+            // Campaign at the earliest time that the follower's lease promise allows. Random timeouts would usually be
             // later.
             long drift = _t * _options.DriftPerMille / 1000;
             _queue.Add(
@@ -190,8 +191,8 @@ public sealed partial class World
 
     private void Restarts(SimNode node, int count)
     {
-        // Predict the incarnation for later crashes, since zero would match any. Crashing a node that is down has no
-        // effect.
+        // Predict the incarnation for each later crash, because a crash event only applies to the incarnation that it
+        // names. Crashing a node that is down has no effect.
         long at = _time + _t + (_t / 4);
         for (int i = 0; i < count; i++)
         {
@@ -207,12 +208,12 @@ public sealed partial class World
         StartReads(leader, _t * 5);
     }
 
-    // Whatever an isolated leader appends is truncated later, including any configuration entries.
+    // The entries that an isolated leader appends are truncated later, including any configuration entries.
     private void LeaderWritesAlone(SimNode leader)
     {
         _network.Uncut();
         Isolate(leader.Slot, inward: true, outward: true);
-        Trace(leader.Slot, "is cut off and goes on writing");
+        Trace(leader.Slot, "is isolated and keeps accepting writes");
         CallNode(leader.Slot, EventKind.ClientPropose, (ulong)_random.Nemesis.Next(1, 12));
         if (_random.Nemesis.Chance(500))
         {
@@ -255,20 +256,21 @@ public sealed partial class World
         CallNode(leader.Slot, EventKind.ChangeMembers, 0);
         _network.Uncut();
         Split(bridge: -1);
-        Trace(leader.Slot, "changes members and the cluster falls apart");
+        Trace(leader.Slot, "attempts a membership change as the network splits");
         HealLater(Span(_t, _t * 5));
     }
 
     private void ClogInto(int slot, long length)
     {
-        Trace(slot, "hears nothing more for a while");
+        Trace(slot, "incoming messages are held back for a while");
         for (int other = 0; other < _nodes.Count; other++)
         {
             _network.Clog(other, slot, _time + length);
         }
     }
 
-    // The far side campaigns just as the leader stops receiving. Any node that votes now breaks its lease promise.
+    // The other side of a partition campaigns just as the leader stops receiving. A node that votes now violates the
+    // leader's lease.
     private void DeafWhenOthersCampaign(SimNode leader)
     {
         if (Follower(leader) is not { } bridge)
@@ -283,7 +285,7 @@ public sealed partial class World
         StartReads(leader, _t * 3);
     }
 
-    // One voter is cut off from the leader and campaigns repeatedly, while the followers that granted the lease all
+    // One voter is partitioned from the leader and campaigns repeatedly, while the followers that granted the lease all
     // restart.
     private void HoldersOfLeaseRestart(SimNode leader)
     {
@@ -292,7 +294,7 @@ public sealed partial class World
             return;
         }
 
-        Trace(outsider.Slot, $"is cut off from {leader.Id}, whose other followers will restart");
+        Trace(outsider.Slot, $"is partitioned from {leader.Id}, whose other followers will restart");
         _network.Uncut();
         _queue.Add(_time + (_t / 4), EventKind.Cut, leader.Slot, 0, (ulong)outsider.Slot);
         HealLater(_t * 5);
@@ -310,8 +312,9 @@ public sealed partial class World
         StartReads(leader, _t * 5);
     }
 
-    // A reply to a request from before a restart arrives after it, when the same request means something else.
-    private void AnswersAcrossRestart(SimNode leader)
+    // A follower sends a request and restarts. The reply reaches the new incarnation, where the same request ID means
+    // something else.
+    private void RepliesAcrossRestart(SimNode leader)
     {
         if (Follower(leader) is not { } follower || Down >= _options.DownMax)
         {
@@ -329,8 +332,8 @@ public sealed partial class World
         );
     }
 
-    // The old and new voter sets are disjoint, and are partitioned in the middle of the change. The leader often loses
-    // the change itself.
+    // The old and new voter sets are disjoint, and are partitioned in the middle of the change. The leader often
+    // crashes before the configuration entry reaches its own disk.
     private void TurnOver(SimNode leader)
     {
         CallNode(leader.Slot, EventKind.ChangeMembers, 1);
@@ -352,8 +355,8 @@ public sealed partial class World
             );
         }
 
-        // Only the new voters should learn of the change, so cut the old ones off from the leader and the new voters
-        // immediately.
+        // Only the new voters should learn of the change, so immediately partition the old voters from the leader and
+        // the new voters.
         _network.Uncut();
         foreach (NodeId voter in joint.OutgoingVoters)
         {
@@ -371,13 +374,13 @@ public sealed partial class World
             }
         }
 
-        Trace(leader.Slot, "turns its voters over, and they part");
+        Trace(leader.Slot, "replaces the voters, and the old and new voters are partitioned");
         HealLater(Span(_t * 2, _t * 8));
     }
 
     private void CutOffExcept(SimNode node, SimNode bridge)
     {
-        Trace(bridge.Slot, $"alone sees {node.Id} and the others");
+        Trace(bridge.Slot, $"is the only node connected to both {node.Id} and the other nodes");
         _network.Uncut();
         for (int other = 0; other < _nodes.Count; other++)
         {

@@ -7,7 +7,7 @@ public sealed partial class World
 {
     private const long ImageBytes = 1 << 16;
 
-    // A sentinel in place of a persist sequence number, which starts at 1.
+    // A sentinel for the event's persist sequence number. Real sequence numbers start at 1.
     private const ulong RetryAfterDiskFull = 0;
 
     private void FillDisks()
@@ -17,7 +17,7 @@ public sealed partial class World
         {
             _tally.Hit(FaultKind.DiskFull);
             _nodes[slot].DiskTimes.FullUntil = _time + (_t / 2) + (long)_random.FullDisks.NextBelow((ulong)(_t * 12));
-            Trace(slot, "its disk is full");
+            Trace(slot, "disk is full");
         }
     }
 
@@ -79,7 +79,7 @@ public sealed partial class World
         )
         {
             _tally.Hit(Probe.EntriesRefused);
-            Trace(node.Slot, $"has no room behind {node.Disk.Last}");
+            Trace(node.Slot, $"full disk rejects the entries after {node.Disk.Last}");
             _queue.Add(_time + 1 + (_t / 4), EventKind.DiskDone, node.Slot, node.Life, RetryAfterDiskFull);
             return true;
         }
@@ -103,7 +103,7 @@ public sealed partial class World
 
         if (_trace is not null)
         {
-            Trace(node.Slot, $"durable #{sequence}");
+            Trace(node.Slot, $"write #{sequence} is durable");
         }
 
         host.CompleteWrite(position, now);
@@ -126,15 +126,15 @@ public sealed partial class World
         _queue.Add(_time + FetchDelay(), EventKind.Fetch, node.Slot, node.Life, image.Index.Value);
     }
 
-    // A node that needs a snapshot asks its leader to offer the newest one that it found on other nodes.
-    private bool OfferInstead(SimNode leader, RaftCore core, SimNode asker, Instant now)
+    // A node that needs a snapshot asks the leader to offer the newest snapshot available on any other node.
+    private bool OfferInstead(SimNode leader, RaftCore core, SimNode requester, Instant now)
     {
         SnapshotImage? newest = null;
         foreach (SimNode other in _nodes)
         {
             if (
                 other != leader
-                && other != asker
+                && other != requester
                 && other.IsUp
                 && !other.IsWitness
                 && other.Disk.Snapshot is { } image
@@ -145,12 +145,12 @@ public sealed partial class World
             }
         }
 
-        if (newest is null || !core.OfferInstead(asker.Id, newest.Snapshot.Last, ImageBytes, now))
+        if (newest is null || !core.OfferInstead(requester.Id, newest.Snapshot.Last, ImageBytes, now))
         {
             return false;
         }
 
-        Trace(leader.Slot, $"offers {asker.Id} the snapshot {newest.Snapshot.Last}, which others have");
+        Trace(leader.Slot, $"offers {requester.Id} snapshot {newest.Snapshot.Last} from another node");
         _tally.Hit(Probe.SnapshotOfAnotherOffered);
         return true;
     }
@@ -182,7 +182,7 @@ public sealed partial class World
             _tally.Hit(FaultKind.FetchFailure);
             if (source is not null || _random.Hosts.Chance(200))
             {
-                Trace(node.Slot, $"gives the snapshot {image} up");
+                Trace(node.Slot, $"failed to fetch snapshot {image}");
                 _tally.Hit(Probe.SnapshotFetchFailed);
                 node.Fetch.Image = null;
                 host.FailSnapshot(now);
@@ -211,13 +211,13 @@ public sealed partial class World
             return true;
         }
 
-        if (_act.HasFaults && IsHandedInLater(node, host, image))
+        if (_act.HasFaults && IsSnapshotWithheld(node, host, image))
         {
             _queue.Add(_time + 1 + Math.Max(1, _options.Latency.Ticks / 4), EventKind.Fetch, node.Slot, node.Life, 0);
             return false;
         }
 
-        Trace(node.Slot, $"has the snapshot {image} from {source.Id}");
+        Trace(node.Slot, $"received snapshot {image} from {source.Id}");
         _tally.Hit(Probe.SnapshotFetched);
         node.Fetch.Image = null;
         if (!host.ReceiveSnapshot(source.Disk.Snapshot!, now))
@@ -229,7 +229,7 @@ public sealed partial class World
     }
 
     // Whether the complete snapshot is still being withheld from the core.
-    private bool IsHandedInLater(SimNode node, CoreNode host, EntryId image)
+    private bool IsSnapshotWithheld(SimNode node, CoreNode host, EntryId image)
     {
         if (node.Fetch.HandIn == SnapshotDeliveryTiming.AtOnce)
         {

@@ -25,7 +25,7 @@ public sealed partial class World
                 if (core.Campaign(now))
                 {
                     _tally.Hit(Probe.CampaignCalled);
-                    Trace(node.Slot, "told to stand");
+                    Trace(node.Slot, "is asked to campaign");
                 }
 
                 return true;
@@ -46,7 +46,10 @@ public sealed partial class World
                 }
 
                 _tally.Hit(Probe.SnapshotTaken);
-                Trace(node.Slot, $"snapshot at {host.Disk.Snapshot!.Snapshot.Last}, log from {core.Log.Base}");
+                Trace(
+                    node.Slot,
+                    $"took a snapshot at {host.Disk.Snapshot!.Snapshot.Last}, log compacted up to {core.Log.Base}"
+                );
                 return true;
             case EventKind.OfferInstead:
                 return OfferInstead(node, core, _nodes[(int)e.Argument], now);
@@ -68,7 +71,8 @@ public sealed partial class World
             payloads[i] = first + (ulong)i;
         }
 
-        // Occasionally propose an oversized entry. The whole proposal must be rejected, and none of it may ever appear.
+        // Occasionally propose an oversized entry. The whole proposal must be rejected, and no part may ever be
+        // applied.
         int bytes = _random.Clients.Chance(10)
             ? _options.EntryBytesMax + 1
             : Math.Min(_options.PayloadBytes, _options.EntryBytesMax);
@@ -77,7 +81,8 @@ public sealed partial class World
         {
             Trace(
                 node.Slot,
-                $"propose {count}: {(proposal.IsAppended ? $"[{proposal.First}..{proposal.Last.Index}]" : proposal.Refusal)}"
+                $"propose {count}: "
+                    + $"{(proposal.IsAppended ? $"[{proposal.First}..{proposal.Last.Index}]" : proposal.Refusal)}"
             );
         }
 
@@ -90,13 +95,13 @@ public sealed partial class World
         RaftCore core = host.Core;
         Violation.Unless(
             proposal.Last == core.Log.Last && core.Role == Role.Leader,
-            "a leader appends at the end of its log",
+            "only a leader may append a proposal, and only at the end of its log",
             proposal,
             core.Log.Last
         );
         Violation.Unless(
             !node.Transfer.IsOpen || core.Status(now).TransferTarget is null,
-            "no write is taken while leadership is handed over",
+            "a leader must not accept writes during a leadership transfer",
             proposal,
             node.Id
         );
@@ -139,7 +144,7 @@ public sealed partial class World
         node.Reads.Add(id, new OpenRead(floor, now + timeout, level));
         if (_trace is not null)
         {
-            Trace(node.Slot, $"read r{id} {level}, floor {floor}");
+            Trace(node.Slot, $"read r{id} {level}, must see index {floor}");
         }
 
         core.Read(new ReadId(id), level, timeout, now);
@@ -150,12 +155,13 @@ public sealed partial class World
         foreach (ReadResult result in host.EndedReads)
         {
             bool isKnown = node.Reads.Remove(result.Id.Value, out OpenRead read);
-            Violation.Unless(isKnown, "a read ends once", node.Id, result);
+            Violation.Unless(isKnown, "a read must complete only once", node.Id, result);
             if (_trace is not null)
             {
                 Trace(
                     node.Slot,
-                    $"read {result.Id} {result.Outcome} index {result.Index} {result.Level}, applied {host.State.Applied}"
+                    $"read {result.Id} {result.Outcome} index {result.Index} {result.Level}, applied "
+                        + $"{host.State.Applied}"
                 );
             }
 
@@ -220,7 +226,10 @@ public sealed partial class World
         TransferRefusal refusal = core.TransferLeadership(target, timeout, now);
         if (_trace is not null)
         {
-            Trace(node.Slot, $"transfer to {(target is { } named ? named : "the best")}: {refusal}");
+            Trace(
+                node.Slot,
+                $"transfer leadership to {(target is { } named ? named : "the best candidate")}, rejection: {refusal}"
+            );
         }
 
         if (refusal == TransferRefusal.None)
@@ -273,7 +282,7 @@ public sealed partial class World
             TimeSpan stall = _options.DiskStall ?? _options.ElectionTimeout * 2;
             Violation.Unless(
                 status.TransferTarget is null || status.DiskOwesFor >= stall,
-                "a transfer that has timed out is over",
+                "a leadership transfer must be abandoned after timing out",
                 (node.Id, result),
                 status.TransferTarget
             );
@@ -288,7 +297,7 @@ public sealed partial class World
             _tally.Hit(Probe.StorageFailureOfLeader);
         }
 
-        Trace(node.Slot, "its storage fails");
+        Trace(node.Slot, "storage fails");
         node.IsStopped = true;
         node.Transfer.IsOpen = false;
         host.Core.StorageFailed(now);

@@ -2,9 +2,9 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Core;
 
-// The third phase: machines lose their data one at a time, and the others repair them. Then power fails, and some
-// machines don't return. Finally, some runs lose more than a cluster can survive, and only require that it acknowledges
-// nothing incorrect.
+// The third phase: machines lose their data one at a time, and recover from the other nodes. Then power fails, and some
+// machines don't return. Finally, some runs lose more data than a cluster can tolerate, and require only that the
+// cluster acknowledges nothing incorrect.
 public sealed partial class World
 {
     /// <summary>Starts the next scenario after the cluster has settled. Returns false if there is none left.</summary>
@@ -20,10 +20,10 @@ public sealed partial class World
             _act.LossesLeft = _random.Losses.Chance(500) ? _random.Losses.Next(1, 4) : 0;
         }
 
-        if (_act.LossesLeft > 1 && PickLoser() is { } loser)
+        if (_act.LossesLeft > 1 && PickVictim() is { } victim)
         {
             _act.LossesLeft--;
-            LoseLog(loser);
+            LoseLog(victim);
             Enter(4);
             return true;
         }
@@ -67,8 +67,8 @@ public sealed partial class World
         return canSleep;
     }
 
-    // Delays the next entries to the members that store payloads, which were responsive until now, but not to
-    // witnesses.
+    // Delays the next entries to the members that store payloads, but not to witnesses. Those members were responsive
+    // until now, so the leader doesn't expect the delay.
     private void DelayCopies()
     {
         foreach (SimNode node in _nodes)
@@ -80,7 +80,7 @@ public sealed partial class World
         }
     }
 
-    private SimNode? PickLoser()
+    private SimNode? PickVictim()
     {
         Membership members = _nodes[_act.Settled.Slot].Host!.Core.Membership;
         int first = _random.Losses.Next(0, _nodes.Count - 1);
@@ -104,14 +104,14 @@ public sealed partial class World
         ulong held = last - node.Disk.LogStart.Index;
         if (held == 0 || _random.Losses.Chance(600))
         {
-            Trace(node.Slot, "has lost its log, with its term and its vote");
+            Trace(node.Slot, "loses its whole log, including the term and vote");
             _tally.Hit(Probe.LogLost);
             node.Disk.LoseLog();
         }
         else
         {
             ulong lost = 1 + _random.Losses.NextBelow(held);
-            Trace(node.Slot, $"the last {lost} entries of its log have rotted");
+            Trace(node.Slot, $"the last {lost} log entries are corrupted");
             node.Disk.Rot(new LogIndex(last.Value - lost), isMarkKnown: _random.Losses.Chance(500));
         }
 
@@ -119,7 +119,8 @@ public sealed partial class World
     }
 
     /// <summary>
-    /// Cuts power to all machines, or kills some. A majority with a full copy of the data remains, and must suffice.
+    /// Cuts power to all machines, or kills some. A majority with a full copy of the data remains, and must keep
+    /// serving requests.
     /// </summary>
     private void LosePower()
     {
@@ -142,7 +143,7 @@ public sealed partial class World
 
         // A sole voter must survive.
         _isChosen[_act.Settled.Slot] |= !IsEnough(members);
-        Trace(-1, isBlackout ? "all lose their power" : "some die");
+        Trace(-1, isBlackout ? "all nodes lose power" : "some nodes crash");
         _tally.Hit(isBlackout ? Probe.PowerLost : Probe.SomeDied);
         foreach (SimNode node in _nodes)
         {
@@ -174,12 +175,12 @@ public sealed partial class World
         return hasCopy && HasQuorum(members.IncomingVoters, id => _isChosen[(int)id.Value]);
     }
 
-    // The leader is paused and isolated. The others continue without it, and then its former followers lose their
+    // The leader is paused and isolated. The other nodes elect a new leader, and then lose their logs, including their
     // record of the newer term.
     private void FallAsleep(SimNode leader)
     {
         _act.HasSlept = true;
-        Trace(leader.Slot, "falls asleep as a leader");
+        Trace(leader.Slot, "is paused and isolated while leader");
         Isolate(leader.Slot, inward: true, outward: true);
         Pause(leader, _t * 1000);
         Enter(7);
@@ -187,12 +188,12 @@ public sealed partial class World
 
     private void AwaitNextLeader()
     {
-        SimNode sleeper = _nodes[_act.Settled.Slot];
+        SimNode oldLeader = _nodes[_act.Settled.Slot];
         SimNode? next = null;
         foreach (SimNode node in _nodes)
         {
             next =
-                node != sleeper
+                node != oldLeader
                 && node.IsLeader
                 && node.Host!.Core.Log.TermAt(node.Host.Core.CommitIndex) == node.Host.Core.Term
                     ? node
@@ -203,7 +204,7 @@ public sealed partial class World
         {
             Demand(
                 _time - _act.Began <= 25 * _t,
-                "a majority whose leader sleeps has another one within 25 election timeouts",
+                "a majority whose leader is paused must elect a new leader within 25 election timeouts",
                 null
             );
             return;
@@ -214,14 +215,14 @@ public sealed partial class World
         Enter(8);
     }
 
-    private void Forget(SimNode sleeper, SimNode next)
+    private void Forget(SimNode oldLeader, SimNode next)
     {
-        Trace(next.Slot, "is gone, and others have lost their logs");
+        Trace(next.Slot, "is lost permanently, and other nodes lose their logs");
         _tally.Hit(Probe.MajorityLost);
         Crash(next, -1);
         foreach (SimNode node in _nodes)
         {
-            if (node != sleeper && node != next && node.IsUp && _random.Losses.Chance(800))
+            if (node != oldLeader && node != next && node.IsUp && _random.Losses.Chance(800))
             {
                 Crash(node, -1);
                 node.Disk.LoseLog();
@@ -230,7 +231,7 @@ public sealed partial class World
         }
 
         _network.Uncut();
-        Resume(sleeper);
+        Resume(oldLeader);
     }
 
     // Liveness is no longer required, only safety.

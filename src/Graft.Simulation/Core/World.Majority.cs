@@ -7,7 +7,7 @@ namespace Graft.Simulation.Core;
 public sealed partial class World
 {
     // Generous, because campaigns fail more often with lossy, slow links and late timers and disks.
-    private const int TimeoutsInStorm = 60;
+    private const int TimeoutsDuringFaults = 60;
 
     // There are four checks per election timeout.
     private const int ChecksToHeal = 40;
@@ -19,12 +19,12 @@ public sealed partial class World
         bool isLed = false;
         foreach (SimNode node in _nodes)
         {
-            bool isSound =
+            bool isHealthy =
                 node is { IsUp: true, IsPaused: false, IsStopped: false }
                 && node.DiskTimes.StalledUntil <= _time
-                && IsWhole(node);
+                && IsIntact(node);
             node.Health.Sound =
-                !isSound ? (long.MaxValue, 0)
+                !isHealthy ? (long.MaxValue, 0)
                 : node.Health.Sound.Life == node.Life ? node.Health.Sound
                 : (_time, node.Life);
             isLed |= node.IsLeader && node.Host!.Core.Log.TermAt(node.Host.Core.CommitIndex) == node.Host.Core.Term;
@@ -36,12 +36,13 @@ public sealed partial class World
             }
         }
 
-        long since = _time - (TimeoutsInStorm * _t);
-        if (!isLed && _majority.LedAt < since && HasWholeMajority(since))
+        long since = _time - (TimeoutsDuringFaults * _t);
+        if (!isLed && _majority.LedAt < since && HasIntactMajority(since))
         {
             Demand(
                 holds: false,
-                $"a majority that is up, connected and whole has a leader within {TimeoutsInStorm} election timeouts",
+                $"a majority that is up, connected and intact must have a leader within {TimeoutsDuringFaults} "
+                    + "election timeouts",
                 null
             );
         }
@@ -50,25 +51,26 @@ public sealed partial class World
         if (isLed && _majority.CheckedAt < since)
         {
             _majority.CheckedAt = _time;
-            if (HasWholeMajority(since))
+            if (HasIntactMajority(since))
             {
                 _tally.Hit(Probe.MajorityServed);
             }
         }
     }
 
-    // A node that lost data counts as intact once its disk has everything committed before the loss, and all nodes have
-    // since been available long enough to restore anything else that it forgot.
-    private bool IsWhole(SimNode node)
+    // A node that lost data counts as intact once two conditions hold: the disk has every entry committed before the
+    // loss, and all nodes have been available long enough since then to restore any other lost state.
+    private bool IsIntact(SimNode node)
     {
-        bool isTold = _time - _majority.LedAt <= _t / 2;
+        bool canRecover = _time - _majority.LedAt <= _t / 2;
         foreach (SimNode other in _nodes)
         {
-            isTold &= other.IsWiped || other.IsRetired || other is { IsUp: true, IsPaused: false, IsStopped: false };
+            canRecover &=
+                other.IsWiped || other.IsRetired || other is { IsUp: true, IsPaused: false, IsStopped: false };
         }
 
         node.Health.HealedChecks =
-            node.IsDamaged && isTold && !_network.HasCuts && node.Disk.Last.Index >= node.Health.LostThrough
+            node.IsDamaged && canRecover && !_network.HasCuts && node.Disk.Last.Index >= node.Health.LostThrough
                 ? node.Health.HealedChecks + 1
                 : 0;
         node.Health.IsHealed |= node.Health.HealedChecks > ChecksToHeal;
@@ -82,26 +84,26 @@ public sealed partial class World
             false
         );
 
-    private bool HasWholeMajority(long since)
+    private bool HasIntactMajority(long since)
     {
-        List<Membership> ruling = FindPossibleConfigs();
+        List<Membership> configurations = FindPossibleConfigs();
         foreach (SimNode center in _nodes)
         {
             // Collect the healthy nodes that have stayed connected to this node and to each other.
-            var some = new List<SimNode>();
+            var subset = new List<SimNode>();
             foreach (SimNode node in _nodes)
             {
                 if (
                     node.Health.Sound.Since <= since
-                    && (node == center || some.Count == 0 || AreOpen(node, some, since))
+                    && (node == center || subset.Count == 0 || AreOpen(node, subset, since))
                     && AreOpen(node, [center], since)
                 )
                 {
-                    some.Add(node);
+                    subset.Add(node);
                 }
             }
 
-            if (some.Contains(center) && IsWholeMajority(some, ruling))
+            if (subset.Contains(center) && IsIntactMajority(subset, configurations))
             {
                 return true;
             }
@@ -110,10 +112,10 @@ public sealed partial class World
         return false;
     }
 
-    private bool IsWholeMajority(List<SimNode> some, List<Membership> ruling)
+    private bool IsIntactMajority(List<SimNode> subset, List<Membership> configurations)
     {
-        bool Counts(NodeId id) => some.Exists(node => node.Id == id);
-        foreach (Membership membership in ruling)
+        bool Counts(NodeId id) => subset.Exists(node => node.Id == id);
+        foreach (Membership membership in configurations)
         {
             if (!HasQuorum(membership.IncomingVoters, Counts) || !HasQuorum(membership.OutgoingVoters, Counts))
             {
@@ -121,19 +123,20 @@ public sealed partial class World
             }
         }
 
-        return ruling.Count > 0
-            && some.Exists(node =>
-                HasConfirmed(node, some) && ruling.TrueForAll(membership => membership.IsVoter(node.Id))
+        return configurations.Count > 0
+            && subset.Exists(node =>
+                HasConfirmed(node, subset) && configurations.TrueForAll(membership => membership.IsVoter(node.Id))
             );
     }
 
-    // An entry held only by a witness and a failed leader may have been committed, and no node can tell.
-    private bool HasConfirmed(SimNode node, List<SimNode> some)
+    // Whether a node has every entry that may be committed. An entry held only by a witness and a failed leader may
+    // have been committed, and the remaining nodes can't rule that out.
+    private bool HasConfirmed(SimNode node, List<SimNode> subset)
     {
         EntryId last = node.Host!.Core.Log.Last;
         return !node.IsWitness
             && last.Index >= _ledger.HighestCommitted
-            && some.TrueForAll(other => !other.IsWitness || last.IsAtLeastAsUpToDateAs(other.Host!.Core.Log.Last));
+            && subset.TrueForAll(other => !other.IsWitness || last.IsAtLeastAsUpToDateAs(other.Host!.Core.Log.Last));
     }
 
     private bool AreOpen(SimNode node, List<SimNode> others, long since) =>

@@ -72,7 +72,7 @@ public sealed partial class World
             case FaultKind.DiskStall:
                 _tally.Hit(kind);
                 node.DiskTimes.StalledUntil = _time + Span(_t / 10, _t * 6);
-                Trace(slot, "its disk stalls");
+                Trace(slot, "disk stalls");
                 break;
             case FaultKind.StorageFailure:
                 if (Down < _options.DownMax && !node.IsStopped)
@@ -197,19 +197,19 @@ public sealed partial class World
                 Isolate(one, inward: true, outward: true);
                 break;
             case 1:
-                shape = "deaf";
+                shape = "unable to receive";
                 Isolate(one, inward: true, outward: false);
                 break;
             case 2:
-                shape = "mute";
+                shape = "unable to send";
                 Isolate(one, inward: false, outward: true);
                 break;
             case 3:
-                shape = "the bridge";
+                shape = "the only link between the two sides of a partition";
                 Split(bridge: one);
                 break;
             case 4:
-                shape = "somewhere in a random graph";
+                shape = "in a network with random one-way cuts";
                 for (int i = 0; i < count * count / 3; i++)
                 {
                     _network.Cut(_random.Nemesis.Next(0, count - 1), _random.Nemesis.Next(0, count - 1));
@@ -217,7 +217,7 @@ public sealed partial class World
 
                 break;
             default:
-                shape = "on one side";
+                shape = "on one side of a partition";
                 Split(bridge: -1);
                 break;
         }
@@ -267,7 +267,12 @@ public sealed partial class World
         _tally.Hit(FaultKind.Clog);
         int nodes = _random.Nemesis.Chance(300) ? _nodes.Count : 1;
         int direction = _random.Nemesis.Next(0, 2);
-        Trace(slot, nodes > 1 ? "all links clog, one after another" : "its links clog");
+        Trace(
+            slot,
+            nodes > 1
+                ? "messages are held back on all links, for different periods"
+                : "messages are held back on this node's links"
+        );
         for (int i = 0; i < nodes; i++)
         {
             int at = nodes > 1 ? i : slot;
@@ -287,7 +292,7 @@ public sealed partial class World
         }
     }
 
-    // An operator shuts down a removed node sooner, later or never.
+    // Simulates an operator who shuts down a removed node soon, much later or never.
     private void RetireRemoved()
     {
         if (!_random.Nemesis.Chance(100) || _lastLeader < 0 || _nodes[_lastLeader].Host is not { } host)
@@ -312,7 +317,7 @@ public sealed partial class World
             {
                 if (_random.Nemesis.Chance(300))
                 {
-                    Trace(node.Slot, "is shut down for good, removed");
+                    Trace(node.Slot, "was removed, and is shut down permanently");
                     Crash(node, -1);
                     node.IsRetired = true;
                 }

@@ -71,7 +71,7 @@ public sealed partial class World
                 break;
             case EventKind.ApplyAgain:
                 host.IsApplyHeld = false;
-                Trace(node.Slot, "applies again");
+                Trace(node.Slot, "resumes applying entries");
                 break;
             default:
                 if (!StepForHost(node, host, e, now))
@@ -110,7 +110,7 @@ public sealed partial class World
         Conclude(node, host, new SimEvent(_time, 0, EventKind.Deliver, (byte)node.Slot, 0, 0));
     }
 
-    // Mirrors the core's pause detection, after which it doesn't hold the silence during the pause against its peers.
+    // Mirrors the core's pause detection. After a pause, the core doesn't count the missed time as silence from peers.
     private void RecordPause(SimNode node, CoreNode host, Instant now)
     {
         if (now - host.Core.NextDeadline > _options.ElectionTimeout / 4)
@@ -167,7 +167,7 @@ public sealed partial class World
         {
             Violation.Unless(
                 !node.Seen.WasLeader || core.Log.TermAt(core.CommitIndex) == core.Term,
-                "a leader commits by counting only what is of its own term",
+                "a leader must commit by counting replicas only for entries from its own term",
                 (node.Id, core.Term),
                 (core.CommitIndex, core.Log.TermAt(core.CommitIndex))
             );
@@ -176,7 +176,7 @@ public sealed partial class World
         // Within a term, the leader and its followers only append. Only the leader of a later term may remove entries.
         Violation.Unless(
             core.Term != node.Seen.AcknowledgedIn || core.Log.Last.Index >= node.Seen.Acknowledged,
-            "what is acknowledged stays in the log for the leader's whole term",
+            "an acknowledged entry must stay in the log for the leader's whole term",
             (node.Id, core.Term, core.Log.Last),
             node.Seen.Acknowledged
         );
@@ -217,7 +217,7 @@ public sealed partial class World
         TermRuns ours = host.Core.Log;
         Violation.Unless(
             message.Last <= theirs.Last.Index,
-            "nobody acknowledges what was never sent",
+            "a follower must not acknowledge entries that the leader never sent",
             (node.Id, message),
             theirs.Last
         );
@@ -225,7 +225,7 @@ public sealed partial class World
             message.Last < theirs.Base.Index
                 || !ours.Contains(message.Last)
                 || theirs.TermAt(message.Last) == ours.TermAt(message.Last),
-            "what is acknowledged equals the leader's log",
+            "acknowledged entries must match the leader's log",
             (node.Id, message),
             ours.Last
         );
@@ -333,7 +333,7 @@ public sealed partial class World
         int copies = _network.Route(node.Slot, (int)to, _time, out long first, out long second);
         if (_trace is not null)
         {
-            Trace(node.Slot, $"-> {envelope.Message}{(copies == 0 ? " (lost)" : copies == 2 ? " (twice)" : "")}");
+            Trace(node.Slot, $"-> {envelope.Message}{(copies == 0 ? " (lost)" : copies == 2 ? " (duplicated)" : "")}");
         }
 
         if (_held.Holds(envelope.Message) && !_network.IsCut(node.Slot, (int)to))
@@ -378,7 +378,7 @@ public sealed partial class World
         _queue.Add(at + 1, EventKind.Deliver, to, 0, _slab.Put(stray));
     }
 
-    // One tick event per node is enough. If the deadline has moved later, that is detected when the event fires.
+    // One tick event per node is enough. If the deadline has moved later, the event reschedules the tick on firing.
     private void ScheduleTick(SimNode node, CoreNode host)
     {
         Instant deadline = host.Core.NextDeadline;
@@ -443,7 +443,8 @@ public sealed partial class World
 
         Trace(
             node.Slot,
-            $"started as {node.Disk.Incarnation}, log ends at {host.Core.Log.Last}, commit {host.Core.CommitIndex}{(node.IsDamaged ? ", damaged" : "")}"
+            $"started as incarnation {node.Disk.Incarnation}, log ends at {host.Core.Log.Last}, commit "
+                + $"{host.Core.CommitIndex}{(node.IsDamaged ? ", corrupt" : "")}"
         );
         Turn(node, host);
     }
@@ -488,7 +489,7 @@ public sealed partial class World
             _tally.Hit(Probe.CrashOfLeader);
         }
 
-        Trace(node.Slot, $"crashes, {kept} of {pending} writes kept");
+        Trace(node.Slot, $"crashes, {kept} of {pending} pending disk writes survive");
         node.Disk.Crash(kept);
         Forget(node);
         if (downFor >= 0)
@@ -543,7 +544,7 @@ public sealed partial class World
             _tally.Hit(Probe.PauseOfLeader);
         }
 
-        Trace(node.Slot, "pauses");
+        Trace(node.Slot, "is paused");
         node.IsPaused = true;
         node.Seen.PausedAt = Now(node);
         _queue.Add(_time + 1 + length, EventKind.Resume, node.Slot, node.Life, 0);

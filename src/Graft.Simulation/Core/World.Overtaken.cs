@@ -2,18 +2,19 @@ using Graft.Consensus;
 
 namespace Graft.Simulation.Core;
 
-// A snapshot that the log overtakes. It must be offered to a log that lacks its last entry, and installed into a log
-// that extends past it but doesn't yet know that it is committed. This takes four delays, each as long as the others
-// allow.
+// A scenario in which a follower's log overtakes an incoming snapshot. The snapshot must be offered while the log lacks
+// the snapshot's last entry, and installed when the log extends past that entry but the follower doesn't yet know that
+// the entry is committed. This requires four delays, each as long as the others allow.
 public sealed partial class World
 {
     private readonly HeldAppends _held = new();
 
-    // Entries to a follower are delayed. The leader considers them lost, compacts its log and offers a snapshot. The
-    // entries then arrive, and the snapshot is passed to a core whose log has just grown past it.
+    // Entries to a follower are delayed. The leader considers them lost, compacts the log and offers a snapshot. The
+    // entries then arrive, and the snapshot is passed to a core whose log has just grown past the snapshot.
     private void SnapshotOvertaken(SimNode leader)
     {
-        // Run one at a time. Start the next only if the previous one has missed its first window or has finished.
+        // Run one scenario at a time. Start the next only if the previous scenario has missed the first window or has
+        // finished.
         bool isBusy = _held.IsActive && !_nodes[_held.From].Fetch.IsToBeTakenMidstream;
         if (isBusy || Follower(leader) is not { } follower)
         {
@@ -21,7 +22,7 @@ public sealed partial class World
         }
 
         Release(_nodes[_held.To], null);
-        Trace(follower.Slot, $"gets {leader.Id}'s entries late, and its snapshot first");
+        Trace(follower.Slot, $"entries from {leader.Id} are delayed until after a snapshot offer");
         _held.Begin(leader.Slot, follower.Slot);
         _queue.Add(_time + (_t * 3), EventKind.Release, 0, 0, _held.Number);
         long gap = Math.Max(1, _options.Latency.Ticks / 2);
@@ -96,8 +97,8 @@ public sealed partial class World
     }
 
     /// <summary>
-    /// Delivers the held messages. If <paramref name="image"/> is to be overtaken, messages sent before it was
-    /// committed arrive first, and those that would reveal the commit arrive slightly later.
+    /// Delivers the held messages. If the log is to overtake <paramref name="image"/>, the messages sent before the
+    /// snapshot's last entry was committed arrive first. Those that would reveal the commit arrive slightly later.
     /// </summary>
     private void Release(SimNode to, EntryId? image)
     {

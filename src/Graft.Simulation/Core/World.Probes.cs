@@ -43,13 +43,15 @@ public sealed partial class World
             case StepOutcome.LostAcknowledged:
                 // Corruption is only detected at startup, which begins a new incarnation. Within one incarnation,
                 // simulated disks never lose data.
-                Violation.Fail($"not so: nobody loses within one life what it acknowledged ({node.Id}; {m})");
+                Violation.Fail(
+                    $"not so: a node must not lose acknowledged entries within one incarnation ({node.Id}; {m})"
+                );
                 break;
             case StepOutcome.SecondLeader
             or StepOutcome.ContradictsCommitted
             or StepOutcome.Malformed
             or StepOutcome.FromSelf:
-                Violation.Fail($"not so: honest nodes never send this ({outcome}: {m})");
+                Violation.Fail($"not so: a correct node must never send this message ({outcome}: {m})");
                 break;
             default:
                 break;
@@ -79,15 +81,14 @@ public sealed partial class World
             _tally.Hit(Probe.AppendRefused);
             if (_nodes[from].DiskTimes.FullUntil > 0)
             {
-                // The follower dropped entries that its full disk rejected, so it rejects all later appends that were
-                // in flight.
+                // A follower that dropped entries because of a full disk rejects all later appends that were in flight.
                 return;
             }
 
             int runs = host.Core.Log.Count + follower.Core.Log.Count;
             Violation.Unless(
                 ++node.Seen.Refusals[from] <= (2 * runs) + 20,
-                "repair takes a round trip per term",
+                "log repair must take about one round trip per term, not one per entry",
                 (node.Id, m),
                 runs
             );
@@ -165,7 +166,7 @@ public sealed partial class World
 
         if (node.Health.IsRepairing && !core.IsRepairing)
         {
-            Trace(node.Slot, "has everything again that had rotted");
+            Trace(node.Slot, "has recovered all lost entries");
             _tally.Hit(Probe.RepairEnded);
             node.Health.IsRepairing = false;
             node.Disk.ForgetLoss();
@@ -178,7 +179,7 @@ public sealed partial class World
         {
             Trace(
                 node.Slot,
-                $"is {ready.Role} in {ready.Term}{(ready.Leader is { } leader ? $" under {leader}" : "")}"
+                $"is {ready.Role} in {ready.Term}{(ready.Leader is { } leader ? $", leader {leader}" : "")}"
             );
         }
 
@@ -238,16 +239,16 @@ public sealed partial class World
         SimNode node = _nodes[(int)member.Id.Value];
         if (before is null)
         {
-            node.BroughtInAt = index;
+            node.AddedAt = index;
         }
         else if (member.Role == MemberRole.Voter && before is { Role: MemberRole.Joining })
         {
             _tally.Hit(Probe.MemberPromotedByLeader);
             Violation.Unless(
-                node.IsDamaged || node.Disk.Last.Index >= node.BroughtInAt,
-                "nobody becomes a voter unseen: it holds at least the entry that brought it in",
+                node.IsDamaged || node.Disk.Last.Index >= node.AddedAt,
+                "a joining member must have the configuration entry that added it before becoming a voter",
                 (node.Id, node.Disk.Last),
-                node.BroughtInAt
+                node.AddedAt
             );
         }
     }
@@ -279,7 +280,12 @@ public sealed partial class World
         Instant now = Now(node);
         if (node.Transfer.IsOpen)
         {
-            Violation.Unless(now <= node.Transfer.EndsBy, "every transfer ends", node.Id, node.Transfer.EndsBy);
+            Violation.Unless(
+                now <= node.Transfer.EndsBy,
+                "every leadership transfer must complete by its deadline",
+                node.Id,
+                node.Transfer.EndsBy
+            );
         }
 
         foreach (KeyValuePair<ulong, OpenRead> read in node.Reads)
@@ -288,7 +294,7 @@ public sealed partial class World
             {
                 Violation.Unless(
                     host.IsWaitingToApply(new ReadId(read.Key)),
-                    "every read ends by its deadline",
+                    "every read must complete by its deadline",
                     (node.Id, read.Key),
                     read.Value
                 );
@@ -308,7 +314,7 @@ public sealed partial class World
         {
             CheckMember(node, member);
 
-            // The quorum sorts in descending order, so invert the silence duration.
+            // The quorum calculation favors higher values, so invert the duration of each member's silence.
             ulong heard = ulong.MaxValue - (ulong)Math.Max(0, member.SilentFor.Ticks);
             if (member.Member.Role == MemberRole.Voter)
             {
@@ -333,13 +339,13 @@ public sealed partial class World
         bool hasPaused = now - node.Seen.PausedAt < _options.ElectionTimeout * 2;
         Violation.Unless(
             hasPaused || silent <= 2 * _t,
-            "a leader that no quorum answers steps down",
+            "a leader must step down if no quorum responds",
             (node.Id, status.Term),
             new TimeSpan(silent)
         );
         Violation.Unless(
             membership.IsJoint || status.MembershipIndex > status.Commit || membership.IsVoter(node.Id),
-            "a leader whose removal is committed leaves",
+            "a leader must step down once its removal is committed",
             (node.Id, status.Term),
             membership
         );
@@ -349,23 +355,32 @@ public sealed partial class World
     {
         Violation.Unless(
             member.InFlight <= _options.WindowMessagesMax,
-            "messages in flight are bounded",
+            "messages in flight must not exceed the replication window",
             (leader.Id, member),
             _options.WindowMessagesMax
         );
 
         // One message may exceed the byte window, or an entry larger than the window could never be sent.
         long most = _options.WindowBytesMax + Math.Max(_options.MessageBytesMax, _options.PayloadBytes);
-        Violation.Unless(member.InFlightBytes <= most, "bytes in flight are bounded", (leader.Id, member), most);
+        Violation.Unless(
+            member.InFlightBytes <= most,
+            "bytes in flight must not exceed the replication window",
+            (leader.Id, member),
+            most
+        );
         if (member.State == ProgressState.Unfit)
         {
             // In this simulation, a witness always stays a witness.
-            Violation.Fail($"not so: nobody's log is of the other kind ({leader.Id}; {member})");
+            Violation.Fail(
+                $"not so: a member's log type must match its role as witness or full member ({leader.Id}; {member})"
+            );
         }
 
         if (member.State == ProgressState.Suspect)
         {
-            Violation.Fail($"not so: nobody is suspected of having lost what it acknowledged ({leader.Id}; {member})");
+            Violation.Fail(
+                $"not so: a follower must not reject entries that it has already acknowledged ({leader.Id}; {member})"
+            );
         }
     }
 }

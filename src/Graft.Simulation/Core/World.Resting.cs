@@ -36,7 +36,7 @@ public sealed partial class World
             Reliance reliance = host.Core.RelianceOn(member.Id);
             if (reliance != Reliance.None)
             {
-                // A peer that can't be heard right now counts as silent at the first poll.
+                // A peer that is unreachable right now counts as silent at the first poll.
                 var heard = new PeerHeard(
                     _nodes[(int)member.Id.Value].Life,
                     reliance == Reliance.Absent ? null : new Instant(now.Ticks - _t)
@@ -64,17 +64,17 @@ public sealed partial class World
 
     private void Watch(SimNode node, CoreNode host, Instant now)
     {
-        bool isNews = false;
+        bool hasChanged = false;
         foreach (SimNode peer in _nodes)
         {
-            isNews |= node.Rest.Heard[peer.Slot] is { } heard && Listen(node, peer, heard, now);
+            hasChanged |= node.Rest.Heard[peer.Slot] is { } heard && Listen(node, peer, heard, now);
         }
 
         VouchForAll(node, host, now);
-        if (isNews)
+        if (hasChanged)
         {
             _tally.Hit(Probe.RestEndedByHost);
-            Trace(node.Slot, "is woken");
+            Trace(node.Slot, "wakes from quiescence because a peer's status changed");
             host.Core.Wake(now);
         }
         else
@@ -83,8 +83,8 @@ public sealed partial class World
         }
     }
 
-    // Simulates a node-level heartbeat, shared by all groups. It can be lost like any message, and the next one
-    // follows. Returns whether the peer has gone silent, returned or restarted.
+    // Simulates a node-level heartbeat, shared by all groups. A heartbeat can be lost like any message, and the next
+    // one follows. Returns whether the peer has gone silent, returned or restarted.
     private bool Listen(SimNode node, SimNode peer, PeerHeard heard, Instant now)
     {
         bool isHeard =

@@ -4,18 +4,17 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// A cluster of real Raft cores on simulated machines, with virtual time, network, disks and clocks, and clients that
-/// observe it.
+/// A cluster of real Raft cores on simulated machines, with virtual time, network, disks, clocks and clients.
 /// </summary>
 /// <remarks>
 /// <para>
-/// There are two phases. The first injects every kind of fault and checks only safety. Then the faults stop, a
-/// sufficient subset of the cluster is healed, later all of it, and the cluster must settle.
+/// There are two main phases. The first injects every kind of fault and mainly checks safety. Then the faults stop, a
+/// sufficient subset of the cluster is healed, the remaining nodes follow later, and the cluster must settle.
 /// </para>
 /// <para>
-/// An event is one input to one core followed by its <see cref="CoreNode.Turn"/>, which some seeds defer for several
-/// inputs. All randomness comes from the seed, with one stream per subject, so that adding a random choice to one
-/// doesn't shift the others.
+/// An event is one input to one core followed by a <see cref="CoreNode.Turn"/>, which some seeds defer for several
+/// inputs. All randomness comes from the seed, with one stream per subsystem, so that adding a random choice to one
+/// stream doesn't shift the others.
 /// </para>
 /// </remarks>
 public sealed partial class World
@@ -75,7 +74,7 @@ public sealed partial class World
             (failure, where) = ($"{crash.GetType().Name}: {crash.Message}", crash.StackTrace);
         }
 
-        world.Trace(-1, failure is null ? "the end" : $"FAILED {failure}");
+        world.Trace(-1, failure is null ? "run passed" : $"FAILED {failure}");
         return new SeedReport
         {
             Seed = seed,
@@ -106,10 +105,10 @@ public sealed partial class World
             members.Add(new Member(new NodeId((ulong)(_options.Voters + i)), MemberRole.Learner));
         }
 
-        var founding = Membership.Of(members);
-        foreach (Member member in founding.Members)
+        var initialMembership = Membership.Of(members);
+        foreach (Member member in initialMembership.Members)
         {
-            AddMachine(new CoreDisk(founding), member.IsWitness);
+            AddMachine(new CoreDisk(initialMembership), member.IsWitness);
         }
 
         foreach (SimNode node in _nodes.ToArray())
@@ -182,7 +181,7 @@ public sealed partial class World
 
             if (!_act.HasFaults && e.Kind >= EventKind.Transfer)
             {
-                // Drop operator and nemesis events that were scheduled during the first phase.
+                // Drop operator requests and faults that were scheduled during the first phase.
                 return;
             }
 

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// A world's random streams, one per subject, so that adding a random choice to one doesn't shift the others. The
-/// declaration order matters.
+/// A simulation's random streams, one per subsystem, so that adding a random choice to one stream doesn't shift the
+/// others. The declaration order determines each stream's seed, so reordering changes every run.
 /// </summary>
 internal sealed class WorldRandom(SeededRandom seed)
 {

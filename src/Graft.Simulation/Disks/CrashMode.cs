@@ -14,6 +14,6 @@ public enum CrashMode
     /// <summary>All changes survive, as if they had been flushed.</summary>
     KeepAll,
 
-    /// <summary>Each change survives or not independently, and writes can be torn.</summary>
+    /// <summary>Each change survives or is lost independently, and writes can be torn.</summary>
     Random,
 }

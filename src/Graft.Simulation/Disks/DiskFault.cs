@@ -9,7 +9,7 @@ public enum DiskFault
     /// <summary>The call fails (EIO), and may have taken effect fully or in part. Applies to any call.</summary>
     /// <remarks>
     /// After a failed flush, each pending item is fully durable, partly durable or lost, and none is pending any
-    /// longer, so the next flush succeeds. <see cref="FailedFlushView"/> determines what reads return.
+    /// longer, so the next flush succeeds. <see cref="FailedFlushView"/> determines which data reads return.
     /// </remarks>
     Fail,
 
@@ -38,7 +38,9 @@ public enum DiskFault
     /// </summary>
     LostSector,
 
-    /// <summary>A write succeeds and is visible, but its data never becomes durable. The length change does.</summary>
+    /// <summary>
+    /// A write succeeds and is visible, but the data never becomes durable. Any length change does become durable.
+    /// </summary>
     LostWrite,
 
     /// <summary>

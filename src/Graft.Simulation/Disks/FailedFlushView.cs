@@ -1,6 +1,6 @@
 namespace Graft.Simulation.Disks;
 
-/// <summary>Determines what reads return for data that a failed flush discarded (Rebello et al., ATC'20).</summary>
+/// <summary>Determines the result of reading data that a failed flush discarded (Rebello et al., ATC'20).</summary>
 public enum FailedFlushView
 {
     /// <summary>

@@ -4,7 +4,7 @@ namespace Graft.Simulation.Disks;
 /// <remarks>
 /// Sharing makes forks, crashes and retaining old content cheap, because each copies only the page table. Missing pages
 /// read as zeros, so preallocated space is also free. Bytes can lie past <see cref="Length"/> if a crash kept a write
-/// but not its length change. <see cref="CutToLength"/> removes them.
+/// but not the write's length change. <see cref="CutToLength"/> removes them.
 /// </remarks>
 internal sealed class FileImage
 {

@@ -33,7 +33,7 @@ internal sealed class Inode(int id)
 
     internal bool OccupiesSpace => VisibleNames > 0 || OpenFiles > 0;
 
-    /// <summary>Returns the cached content as it would be after evicting all clean pages.</summary>
+    /// <summary>Returns the content that reads would see after all clean pages are evicted from the cache.</summary>
     internal FileImage Reread(long lengthInMemory)
     {
         FileImage image = Durable.Clone();

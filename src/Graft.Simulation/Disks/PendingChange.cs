@@ -14,7 +14,7 @@ internal sealed class PendingChange
     /// <summary>The owner's path at the time of the change.</summary>
     internal required string Path { get; init; }
 
-    /// <summary>The file that receives the data. It can differ from the owner if the write is misdirected.</summary>
+    /// <summary>The file that receives the data. Differs from the owner only if the write is misdirected.</summary>
     internal int Target { get; init; }
 
     internal long Offset { get; init; }

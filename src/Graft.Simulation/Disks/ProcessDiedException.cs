@@ -8,5 +8,5 @@ public sealed class ProcessDiedException : Exception
 {
     /// <summary>Creates the exception. Called by the simulated disk.</summary>
     public ProcessDiedException()
-        : base("The simulated process has died; crash or kill its disk before using it again.") { }
+        : base("The simulated process has died. Call Crash or Kill on the disk before using it again.") { }
 }

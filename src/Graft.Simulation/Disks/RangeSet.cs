@@ -33,22 +33,22 @@ internal sealed class RangeSet
             first++;
         }
 
-        int behind = first;
-        while (behind < _ranges.Count && _ranges[behind].Start <= end)
+        int past = first;
+        while (past < _ranges.Count && _ranges[past].Start <= end)
         {
-            start = Math.Min(start, _ranges[behind].Start);
-            end = Math.Max(end, _ranges[behind].End);
-            behind++;
+            start = Math.Min(start, _ranges[past].Start);
+            end = Math.Max(end, _ranges[past].End);
+            past++;
         }
 
-        if (behind == first)
+        if (past == first)
         {
             _ranges.Insert(first, (start, end));
             return;
         }
 
         _ranges[first] = (start, end);
-        _ranges.RemoveRange(first + 1, behind - first - 1);
+        _ranges.RemoveRange(first + 1, past - first - 1);
     }
 
     internal void Remove(long start, long end)

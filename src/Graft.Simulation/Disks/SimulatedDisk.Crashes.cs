@@ -80,7 +80,10 @@ public sealed partial class SimulatedDisk
     {
         if (survivors.Length != PendingCount)
         {
-            throw new ArgumentException($"{PendingCount} items are pending.", nameof(survivors));
+            throw new ArgumentException(
+                $"There must be one flag for each of the {PendingCount} pending items.",
+                nameof(survivors)
+            );
         }
 
         bool[] marks = survivors.ToArray();
@@ -95,7 +98,10 @@ public sealed partial class SimulatedDisk
     {
         if (PendingCount > 64)
         {
-            throw new InvalidOperationException($"{PendingCount} items are pending, more than 64.");
+            throw new InvalidOperationException(
+                $"A bit mask can describe at most 64 items, but {PendingCount} are pending. "
+                    + "Use another overload of CrashKeeping."
+            );
         }
 
         LosePower("Keeping", (item, kept) => kept.Fill(((survivors >> item.Index) & 1) != 0));
@@ -141,8 +147,8 @@ public sealed partial class SimulatedDisk
     /// Creates an independent disk with the same content, names, pending changes, counters and scheduled faults.
     /// </summary>
     /// <remarks>
-    /// The fork has no open files or locks. It has its own random streams, so each fork crashes differently, and the
-    /// original continues as if it had never been forked.
+    /// The fork has no open files or locks. Each fork has separate random streams, so forks crash differently, and
+    /// forking doesn't affect the original disk.
     /// </remarks>
     public SimulatedDisk Fork()
     {
@@ -163,10 +169,10 @@ public sealed partial class SimulatedDisk
         return fork;
     }
 
-    private void LosePower(string how, Decision decide)
+    private void LosePower(string description, Decision decide)
     {
-        // Clear the pending lists first. Keeping a change can also make its still-pending partner durable, which must
-        // not happen here.
+        // Clear the pending lists first. Otherwise, keeping the unlink half of a move would also make the still-pending
+        // link durable.
         List<PendingChange> changes = Gather();
         foreach (DirectoryNode? node in _directories)
         {
@@ -194,7 +200,7 @@ public sealed partial class SimulatedDisk
             }
         }
 
-        Trace($"power loss: {how}");
+        Trace($"power loss: {description}");
         Sweep();
         Recount();
     }

@@ -10,8 +10,8 @@ public sealed partial class SimulatedDisk
     public IReadOnlyList<string> VisibleFiles => Paths(isDurable: false);
 
     /// <summary>
-    /// Returns the durable content of the file visible at this path or, if there is none, of the file durably stored at
-    /// it.
+    /// Returns the durable content of the file that is visible at this path. If no file is visible there, uses the file
+    /// whose durable name is this path.
     /// </summary>
     public byte[] ReadDurable(string path) => Content(Inspect(path).Durable);
 
@@ -146,7 +146,7 @@ public sealed partial class SimulatedDisk
             }
         }
 
-        throw new ArgumentException($"There is no file '{path}'.", nameof(path));
+        throw new ArgumentException($"File '{path}' does not exist.", nameof(path));
     }
 
     private static byte[] Content(FileImage image)

@@ -27,7 +27,8 @@ public sealed partial class SimulatedDisk
     public bool FlushesLie { get; set; }
 
     /// <summary>
-    /// The capacity in bytes, or null for no limit. Raising it frees up a full disk. Lowering it deletes nothing.
+    /// The capacity in bytes, or null for no limit. Raising the quota frees up a full disk. Lowering it deletes
+    /// nothing.
     /// </summary>
     public long? QuotaBytes { get; set; }
 
@@ -56,8 +57,9 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// Runs while a call is stalled (<see cref="DiskFault.Stall"/>). It may use the disk, as other threads would, or
-    /// inspect a <see cref="Fork"/> that loses power at that point. Forks don't inherit this callback.
+    /// A callback that runs while a call is stalled (<see cref="DiskFault.Stall"/>). The callback may use the disk, as
+    /// other threads would, or inspect a <see cref="Fork"/> that loses power at that point. Forks don't inherit this
+    /// callback.
     /// </summary>
     public Action? WhileStalled { get; set; }
 
@@ -112,9 +114,8 @@ public sealed partial class SimulatedDisk
     /// <see cref="ProcessDiedException"/> until <see cref="Crash"/> or <see cref="Kill"/>.
     /// </summary>
     /// <remarks>
-    /// If the call is a change, it reaches the cache and is pending. If it is a flush, it has no effect. Trying every
-    /// call, each followed by a crash, therefore covers every state that a power loss during or between calls can
-    /// leave.
+    /// A call that changes the disk still reaches the cache and is pending. A flush has no effect. Trying every call,
+    /// each followed by a crash, therefore covers every state that a power loss during or between calls can leave.
     /// </remarks>
     public void DieAtCall(long nth)
     {
@@ -174,7 +175,7 @@ public sealed partial class SimulatedDisk
         };
         if (!applies)
         {
-            throw new ArgumentException($"{fault} doesn't happen to {call}.", nameof(fault));
+            throw new ArgumentException($"The fault {fault} can't be injected into a {call} call.", nameof(fault));
         }
     }
 
@@ -335,7 +336,7 @@ public sealed partial class SimulatedDisk
     private void Record(DiskCall call, string path, string newPath, long offset, long bytes, DiskFault fault)
     {
         // Use a fixed format, because people read these lines and compare them between runs.
-        string what = call switch
+        string description = call switch
         {
             DiskCall.Read or DiskCall.Write => string.Create(
                 CultureInfo.InvariantCulture,
@@ -345,7 +346,7 @@ public sealed partial class SimulatedDisk
             DiskCall.Rename => $"rename {path} -> {newPath}",
             _ => $"{Verb(call)} {(path.Length == 0 ? "." : path)}",
         };
-        Remember(fault == DiskFault.None ? what : $"{what}: {fault}");
+        Remember(fault == DiskFault.None ? description : $"{description}: {fault}");
     }
 
     private static string Verb(DiskCall call) =>
@@ -367,11 +368,11 @@ public sealed partial class SimulatedDisk
             DiskCall.SetLength => "length",
         };
 
-    private void Trace(string what)
+    private void Trace(string line)
     {
         if (_options.TraceLines > 0)
         {
-            Remember(what);
+            Remember(line);
         }
     }
 

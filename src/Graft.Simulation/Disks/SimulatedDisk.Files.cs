@@ -123,13 +123,13 @@ public sealed partial class SimulatedDisk
     {
         inode.Unreadable.Remove(offset, offset + data.Length);
         inode.Cache.Put(data, offset);
-        (int Target, long Offset)? place = fault switch
+        (int Target, long Offset)? destination = fault switch
         {
             DiskFault.LostWrite => null,
             DiskFault.MisdirectedWrite => PickMisdirectedTarget(inode, offset),
             _ => (inode.Id, offset),
         };
-        if (place is { } landed)
+        if (destination is { } landed)
         {
             inode.Pending.Add(
                 new PendingChange
@@ -145,9 +145,9 @@ public sealed partial class SimulatedDisk
             );
         }
 
-        // After a failed flush, the visible length can exceed the future durable length. A write between the two needs
-        // a length change although it doesn't extend the visible file. Otherwise the next flush would succeed but the
-        // data would be cut off.
+        // After a failed flush, the visible length can exceed the future durable length. A write between those two
+        // lengths needs a length change, although the visible file doesn't grow. Otherwise the next flush would succeed
+        // but the data would be cut off.
         long end = offset + data.Length;
         if (end > inode.Cache.Length)
         {

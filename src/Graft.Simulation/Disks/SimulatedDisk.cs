@@ -12,7 +12,7 @@ namespace Graft.Simulation.Disks;
 /// Each file has durable content, an ordered list of pending changes (data and lengths separately), and a cached view
 /// that reads see. Each directory has durable names, pending name changes and visible names. A flush makes the pending
 /// changes of one file or directory durable. <see cref="Crash"/> keeps an arbitrary subset of the remaining ones, and
-/// <see cref="Kill"/> keeps the cache. A file exists as long as a durable or visible name refers to it.
+/// <see cref="Kill"/> keeps the cache. A file exists as long as it has a durable or visible name.
 /// </para>
 /// <para>
 /// To explore every state that a power loss can leave, make the process die in a call, and fork the disk for each
@@ -242,7 +242,7 @@ public sealed partial class SimulatedDisk : IDisk
         (DirectoryNode parent, string name) = ResolveParent(file, DiskCall.Create);
         if (parent.Visible.ContainsKey(name))
         {
-            throw Failure(DiskError.Exists, DiskCall.Create, file, "the name is taken");
+            throw Failure(DiskError.Exists, DiskCall.Create, file, "file exists");
         }
 
         EnsureSpace(BytesPerName, DiskCall.Create, file);
@@ -261,7 +261,7 @@ public sealed partial class SimulatedDisk : IDisk
         {
             if (replaced.IsDirectory)
             {
-                throw Failure(DiskError.Failed, DiskCall.Rename, newPath, "it is a directory");
+                throw Failure(DiskError.Failed, DiskCall.Rename, newPath, "is a directory");
             }
 
             if (replaced.Id == inode.Id)
@@ -313,8 +313,8 @@ public sealed partial class SimulatedDisk : IDisk
     /// Makes a directory's pending name changes durable, up to serial number <paramref name="last"/>.
     /// </summary>
     /// <remarks>
-    /// With an ordered journal, the unlink of a move also makes its link durable, in whichever directory that is
-    /// pending. Otherwise this flush followed by a power loss would lose both names.
+    /// With an ordered journal, flushing the unlink half of a move also makes the link in the other directory durable.
+    /// Otherwise this flush followed by a power loss would lose both names.
     /// </remarks>
     private void MakeDurable(DirectoryNode node, long last)
     {
@@ -355,7 +355,7 @@ public sealed partial class SimulatedDisk : IDisk
         Find(file) switch
         {
             null => throw Failure(DiskError.NotFound, call, file, "no such file"),
-            { IsDirectory: true } => throw Failure(DiskError.Failed, call, file, "it is a directory"),
+            { IsDirectory: true } => throw Failure(DiskError.Failed, call, file, "is a directory"),
             { Id: int id } => _inodes[id]!,
         };
 
@@ -370,7 +370,7 @@ public sealed partial class SimulatedDisk : IDisk
         string[] names = Split(path);
         if (names.Length == 0)
         {
-            throw new ArgumentException("The data directory itself is not a file.", nameof(path));
+            throw new ArgumentException("The path must name a file, not the data directory itself.", nameof(path));
         }
 
         return (Walk(names.AsSpan(..^1)), names[^1]);
@@ -402,7 +402,11 @@ public sealed partial class SimulatedDisk : IDisk
         {
             if (name is "" or "." or "..")
             {
-                throw new ArgumentException($"'{path}' is not a path relative to the data directory.", nameof(path));
+                throw new ArgumentException(
+                    $"The path '{path}' must be relative to the data directory, and must not have empty, '.' or "
+                        + "'..' segments.",
+                    nameof(path)
+                );
             }
         }
 

@@ -13,7 +13,7 @@ public sealed class SimulatedDiskOptions
     /// <remarks>The default is Ordered, like the file systems that Graft runs on.</remarks>
     public JournalOrder Journal { get; init; } = JournalOrder.Ordered;
 
-    /// <summary>What reads return after a failed flush.</summary>
+    /// <summary>Which data reads return after a failed flush.</summary>
     /// <remarks>The default is Kept, which is ext4's behavior and the more dangerous one.</remarks>
     public FailedFlushView FailedFlush { get; init; } = FailedFlushView.Kept;
 

@@ -97,7 +97,7 @@ internal sealed class SimulatedFile : IDiskFile
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         if (_process != _disk.Process)
         {
-            throw new DiskException(DiskError.Failed, operation, Path, "the process that opened it has ended");
+            throw new DiskException(DiskError.Failed, operation, Path, "the process that opened the file has exited");
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class SimulatedFile : IDiskFile
         CheckAlive(operation);
         if (!_canWrite)
         {
-            throw new DiskException(DiskError.Denied, operation, Path, "it is open for reading only");
+            throw new DiskException(DiskError.Denied, operation, Path, "the file was opened read-only");
         }
     }
 }

@@ -21,7 +21,8 @@ internal sealed record GroupState(HardState Hard, LogStart Start, EntryId Base, 
     internal int Life { get; init; }
 
     /// <summary>
-    /// The committed prefix of the group when it lost entries. Its leader has all of these and resends the same ones.
+    /// The committed prefix at the time that the group lost entries. The leader has this whole prefix and resends the
+    /// same entries.
     /// </summary>
     internal GroupState? Committed { get; init; }
 

@@ -17,7 +17,7 @@ internal static class LogCompare
         {
             if (!found.TryGetValue(id, out GroupState? other))
             {
-                return FormattableString.Invariant($"g{id} isn't there, last was {state.Last}");
+                return FormattableString.Invariant($"g{id} is missing; its last entry was {state.Last}");
             }
 
             if (Differ(state, other) is { } difference)
@@ -30,7 +30,7 @@ internal static class LogCompare
         {
             if (!wanted.ContainsKey(id))
             {
-                return FormattableString.Invariant($"g{id} is there, last {found[id].Last}");
+                return FormattableString.Invariant($"g{id} exists unexpectedly, with last entry {found[id].Last}");
             }
         }
 
@@ -42,7 +42,7 @@ internal static class LogCompare
     {
         if (Clamped(wanted) != Clamped(found))
         {
-            return $"hard state {found.Hard} instead of {wanted.Hard}";
+            return $"the hard state is {found.Hard} instead of {wanted.Hard}";
         }
 
         if (Differ(wanted.Start, found.Start) is { } start)
@@ -52,22 +52,24 @@ internal static class LogCompare
 
         if (wanted.Last != found.Last)
         {
-            return $"last {found.Last} instead of {wanted.Last} (start {wanted.Start.At})";
+            return $"the last entry is {found.Last} instead of {wanted.Last} (log start {wanted.Start.At})";
         }
 
         if (wanted.Lost != found.Lost)
         {
-            return $"lost {found.Lost?.ToString() ?? "nothing"} instead of {wanted.Lost?.ToString() ?? "nothing"}";
+            return $"the reported loss is {found.Lost?.ToString() ?? "none"} instead of "
+                + $"{wanted.Lost?.ToString() ?? "none"}";
         }
 
         return DifferInEntries(wanted, found, wanted.Start.At.Index.Value + 1, wanted.Last.Index.Value);
     }
 
     internal static string? Differ(in LogStart wanted, in LogStart found) =>
-        wanted.At != found.At ? $"start {found.At} instead of {wanted.At}"
+        wanted.At != found.At ? $"the log start is {found.At} instead of {wanted.At}"
         : wanted.MembershipIndex != found.MembershipIndex
         || !wanted.Membership.Span.SequenceEqual(found.Membership.Span)
-            ? $"membership at the start, of {found.MembershipIndex} ({found.Membership.Length} B) instead of {wanted.MembershipIndex} ({wanted.Membership.Length} B)"
+            ? $"the membership at the log start is from index {found.MembershipIndex} "
+                + $"({found.Membership.Length} B) instead of {wanted.MembershipIndex} ({wanted.Membership.Length} B)"
         : null;
 
     /// <returns>Null if both have the same entries from <paramref name="first"/> to <paramref name="last"/>.</returns>
@@ -77,9 +79,9 @@ internal static class LogCompare
         {
             if (!wanted.Knows(index) || !found.Knows(index))
             {
-                return FormattableString.Invariant(
-                    $"entry {index} is {(found.Knows(index) ? found.At(index).ToString() : "nothing")} instead of {(wanted.Knows(index) ? wanted.At(index).ToString() : "nothing")}"
-                );
+                string actual = found.Knows(index) ? found.At(index).ToString() : "missing";
+                string expected = wanted.Knows(index) ? wanted.At(index).ToString() : "absent";
+                return FormattableString.Invariant($"entry {index} is {actual} instead of {expected}");
             }
 
             if (!AreEqual(wanted.At(index), found.At(index)))

@@ -6,8 +6,9 @@ using Graft.Storage;
 namespace Graft.Simulation.Storage;
 
 /// <summary>
-/// <content>Parses the written data using only the format specification, sharing no code with the log that wrote
-/// it.</content>
+/// <content>
+/// Parses the written data using only the format specification, sharing no code with the write-ahead log.
+/// </content>
 /// </summary>
 internal sealed partial class LogDriver
 {
@@ -29,8 +30,8 @@ internal sealed partial class LogDriver
     }
 
     /// <summary>
-    /// Forges a record header as a client could that knows the format but not the salt: a batch later than any other,
-    /// in the newest segment.
+    /// Forges a record header inside a payload, simulating a client that knows the format but not the salt. The header
+    /// claims a batch later than any other, in the newest segment.
     /// </summary>
     internal void Forge(Span<byte> payload)
     {
@@ -80,7 +81,7 @@ internal sealed partial class LogDriver
             _written.Truncated.ExceptWith(truncations);
             Require(
                 _written.Truncated.Count == 0,
-                $"batch {batch} has no record of the truncation of group {string.Join(", ", _written.Truncated)}"
+                $"batch {batch} has no truncation record for (group, index) {string.Join(", ", _written.Truncated)}"
             );
             SortedSet<ulong> wanted = [.. touched];
             if (_touchedBefore.Batch == batch - 1)
@@ -90,7 +91,7 @@ internal sealed partial class LogDriver
 
             wanted.IntersectWith(_inFlight!.Keys);
             wanted.ExceptWith(rows);
-            Require(wanted.Count == 0, $"batch {batch} has no row of group {string.Join(", ", wanted)}");
+            Require(wanted.Count == 0, $"batch {batch} has no row for group {string.Join(", ", wanted)}");
         }
 
         _touchedBefore = (batch, touched);

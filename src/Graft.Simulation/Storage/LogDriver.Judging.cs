@@ -11,8 +11,8 @@ internal sealed partial class LogDriver
     /// <summary>Opens the log and checks it against the model.</summary>
     internal void Open()
     {
-        // A recovery that drops the window and then dies leaves batches of its own, so keep using the newest batch that
-        // the first attempt saw.
+        // A recovery that discards the unconfirmed last batch and then dies has written new batches, so keep using the
+        // newest batch that the first attempt saw.
         _newest = IsCorrupted ? Math.Min(_newest, NewestBatch()) : ulong.MaxValue;
         ulong newest = _newest;
         bool wasInterrupted = _isOpening;
@@ -20,7 +20,10 @@ internal sealed partial class LogDriver
         WriteAheadLog log = WriteAheadLog.Open(Disk, _options);
         _isOpening = false;
         Log = log;
-        Require(log.Incarnation > _incarnation, $"incarnation {log.Incarnation} after {_incarnation}");
+        Require(
+            log.Incarnation > _incarnation,
+            $"the incarnation must increase, but went from {_incarnation} to {log.Incarnation}"
+        );
         _incarnation = log.Incarnation;
         ImmutableSortedDictionary<ulong, GroupState> found = Collect(log);
         ImmutableSortedDictionary<ulong, GroupState> matched = IsCorrupted
@@ -29,7 +32,7 @@ internal sealed partial class LogDriver
         ulong since = IsCorrupted ? newest : _durableBatch + 1;
         if (IsCorrupted)
         {
-            // If nothing is left of the corrupted batch, its number is lost with it.
+            // If nothing is left of the corrupted batch, the batch number is lost too.
             _durableBatch = log.DurableBatch;
             _history = _history.RemoveAll(known => known.Batch >= newest);
         }
@@ -68,8 +71,8 @@ internal sealed partial class LogDriver
     }
 
     /// <summary>
-    /// Runs while a disk call of the log is stalled. Checks that whatever the log reports as durable survives a power
-    /// loss now, and that concurrent reads work.
+    /// Runs while a disk call of the log is stalled. Checks that all data that the log reports as durable would survive
+    /// a power loss now, and that concurrent reads work.
     /// </summary>
     internal void CheckStalled()
     {
@@ -82,14 +85,14 @@ internal sealed partial class LogDriver
         fork.StopFaults();
         fork.QuotaBytes = null;
         fork.Crash(CrashMode.Drawn);
-        LogDriver judge = On(fork);
+        LogDriver checker = On(fork);
         if (_inFlight is not null && log.DurableBatch > _batchBefore)
         {
-            (judge._acknowledged, judge._inFlight) = (_inFlight, null);
+            (checker._acknowledged, checker._inFlight) = (_inFlight, null);
         }
 
-        judge.Open();
-        judge.Log!.Dispose();
+        checker.Open();
+        checker.Log!.Dispose();
         if (
             _isWriting
             && _live.FirstOrDefault(group => group.Value.Last.Index > group.Value.Start.At.Index)
@@ -107,14 +110,26 @@ internal sealed partial class LogDriver
     )
     {
         string notes = string.Join(' ', log.Recovery.Notes);
-        Require(WasEverCorrupted || !log.Recovery.IsDamaged, $"an honest disk is called damaged: {notes}");
-        Require(WasEverCorrupted || !log.Recovery.MayLackGroups, $"groups may be missing from an honest disk: {notes}");
+        Require(
+            WasEverCorrupted || !log.Recovery.IsDamaged,
+            $"recovery reported corruption on a healthy disk: {notes}"
+        );
+        Require(
+            WasEverCorrupted || !log.Recovery.MayLackGroups,
+            $"recovery reported possibly missing groups on a healthy disk: {notes}"
+        );
         Require(
             log.DurableBatch >= _durableBatch,
-            $"the log goes on from batch {log.DurableBatch} after {_durableBatch}: {notes}"
+            $"the log resumed from batch {log.DurableBatch}, but batch {_durableBatch} was already durable: {notes}"
         );
-        Require(!_clean.Must || log.Recovery.WasClean, $"the log was closed in order and isn't called so: {notes}");
-        Require(_clean.May || !log.Recovery.WasClean, $"the log is called clean and wasn't closed in order: {notes}");
+        Require(
+            !_clean.Must || log.Recovery.WasClean,
+            $"the log was closed cleanly, but recovery reported an unclean shutdown: {notes}"
+        );
+        Require(
+            _clean.May || !log.Recovery.WasClean,
+            $"the log was not closed cleanly, but recovery reported a clean shutdown: {notes}"
+        );
         if (wasInterrupted)
         {
             (_acknowledged, _inFlight) = (
@@ -129,16 +144,17 @@ internal sealed partial class LogDriver
             return Known(_acknowledged, found);
         }
 
-        string? other = _inFlight is null ? "none" : LogCompare.Differ(_inFlight, found);
+        string? other = _inFlight is null ? "no batch was in flight" : LogCompare.Differ(_inFlight, found);
         Require(
             other is null,
-            $"the log isn't what was acknowledged ({difference}), nor that with what was in flight ({other}). {notes}"
+            $"the recovered log matches neither the acknowledged state ({difference}) nor that state plus the batch "
+                + $"in flight ({other}). {notes}"
         );
         return Known(_inFlight!, found);
     }
 
-    // An interrupted recovery may have stored the lower commit index of a log that it found shorter. The commit index
-    // is only a hint.
+    // An interrupted recovery may have found a shorter log and stored a lower commit index. That is allowed, because
+    // the commit index is only a hint.
     private static ImmutableSortedDictionary<ulong, GroupState> WithCommitOf(
         ImmutableSortedDictionary<ulong, GroupState> wanted,
         ImmutableSortedDictionary<ulong, GroupState> found
@@ -165,18 +181,18 @@ internal sealed partial class LogDriver
     {
         string notes = string.Join(' ', log.Recovery.Notes);
 
-        var right = new List<ImmutableSortedDictionary<ulong, GroupState>> { _acknowledged };
+        var validStates = new List<ImmutableSortedDictionary<ulong, GroupState>> { _acknowledged };
         if (_inFlight is not null)
         {
-            right.Add(_inFlight);
+            validStates.Add(_inFlight);
         }
 
-        // Corruption can only go undetected in the newest batch of which anything remains, because it looks like a torn
-        // write. Later batches appear never to have existed.
+        // Corruption can only go undetected in the newest batch of which anything remains, where the damage looks like
+        // a torn write. Later batches appear never to have existed.
         foreach (ulong last in (ReadOnlySpan<ulong>)[newest, newest - 1])
         {
             int at = _history.FindLastIndex(known => known.Batch <= last);
-            right.Add(at < 0 ? ImmutableSortedDictionary<ulong, GroupState>.Empty : _history[at].State);
+            validStates.Add(at < 0 ? ImmutableSortedDictionary<ulong, GroupState>.Empty : _history[at].State);
         }
 
         bool isAnyLost = false;
@@ -192,7 +208,7 @@ internal sealed partial class LogDriver
             Losses++;
             GroupState[] known =
             [
-                .. right
+                .. validStates
                     .Where(candidate => candidate.ContainsKey(group.Id.Value))
                     .Select(candidate => candidate[group.Id.Value]),
             ];
@@ -200,21 +216,25 @@ internal sealed partial class LogDriver
                 known.Length == 0
                     || known.Any(candidate => DifferWhereLost(candidate, state) is null)
                     || IsEarlierIncarnation(group.Id, state, known),
-                $"g{group.Id.Value} lost entries, and {(known.Length == 0 ? "" : DifferWhereLost(known[0], state))}. {notes}"
+                $"g{group.Id.Value} lost entries, and "
+                    + $"{(known.Length == 0 ? "" : DifferWhereLost(known[0], state))}. {notes}"
             );
         }
 
-        right.RemoveAll(candidate => DifferBesidesLosses(log, candidate, found) is not null);
-        Require(right.Count > 0, $"rot went unseen: {DifferBesidesLosses(log, _acknowledged, found)}. {notes}");
+        validStates.RemoveAll(candidate => DifferBesidesLosses(log, candidate, found) is not null);
         Require(
-            log.Recovery.IsDamaged || !isAnyLost || right[0].Values.Any(group => group.Lost is not null),
-            $"entries are lost and the report says nothing: {notes}"
+            validStates.Count > 0,
+            $"corruption went undetected: {DifferBesidesLosses(log, _acknowledged, found)}. {notes}"
         );
-        return Known(right[0], found);
+        Require(
+            log.Recovery.IsDamaged || !isAnyLost || validStates[0].Values.Any(group => group.Lost is not null),
+            $"entries were lost, but recovery reported no corruption: {notes}"
+        );
+        return Known(validStates[0], found);
     }
 
-    // A case that the format can't detect (section 1): everything since the group's removal is lost, so its previous
-    // incarnation reappears, with an unknown loss.
+    // A case that the format can't detect (section 1): everything since the group's removal is lost, so the group's
+    // previous incarnation reappears, with an unknown loss.
     private bool IsEarlierIncarnation(GroupId group, GroupState state, GroupState[] known) =>
         state.Lost is { HighestAcknowledged: null }
         && _history.Exists(earlier =>
@@ -236,7 +256,7 @@ internal sealed partial class LogDriver
             {
                 if (!log.Recovery.MayLackGroups)
                 {
-                    return FormattableString.Invariant($"g{id} isn't there, last was {state.Last}");
+                    return FormattableString.Invariant($"g{id} is missing; its last entry was {state.Last}");
                 }
             }
             else if (other.Lost is null && LogCompare.Differ(state, other) is { } difference)
@@ -249,7 +269,7 @@ internal sealed partial class LogDriver
         {
             if (!wanted.ContainsKey(id) && state.Lost is null)
             {
-                return FormattableString.Invariant($"g{id} is there and nothing is said of a loss");
+                return FormattableString.Invariant($"g{id} exists unexpectedly, and no loss is reported");
             }
         }
 
@@ -263,7 +283,7 @@ internal sealed partial class LogDriver
             // Anything acknowledged since an earlier loss is either in the log or lost again.
             if (!highest.IsAtLeastAsUpToDateAs(wanted.Last) && found.Last != wanted.Last)
             {
-                return $"it says that it acknowledged up to {highest}, and it did up to {wanted.Last}";
+                return $"the highest acknowledged entry is reported as {highest}, but was {wanted.Last}";
             }
 
             if (
@@ -271,28 +291,29 @@ internal sealed partial class LogDriver
                 && !(earlier.HighestAcknowledged is { } before && highest.IsAtLeastAsUpToDateAs(before))
             )
             {
-                return $"it says that it acknowledged up to {highest}, and earlier {earlier.HighestAcknowledged?.ToString() ?? "didn't know"}";
+                return $"the highest acknowledged entry is reported as {highest}, but an earlier recovery reported "
+                    + $"{earlier.HighestAcknowledged?.ToString() ?? "it as unknown"}";
             }
 
             if (wanted.Hard with { Commit = default } != found.Hard with { Commit = default })
             {
-                return $"its vote is said to be known and is {found.Hard} instead of {wanted.Hard}";
+                return $"the vote is reported as known, but the hard state is {found.Hard} instead of {wanted.Hard}";
             }
         }
         else if (found.Hard.Term > wanted.Hard.Term)
         {
-            return $"its hard state {found.Hard} never was; {wanted.Hard} was";
+            return $"the hard state {found.Hard} was never written; the last one written was {wanted.Hard}";
         }
 
         if (found.Start.At.Index > wanted.Start.At.Index)
         {
-            return $"it begins at {found.Start.At} instead of {wanted.Start.At}";
+            return $"the log starts at {found.Start.At} instead of {wanted.Start.At}";
         }
 
         ulong first = Math.Max(found.Start.At.Index.Value, wanted.Base.Index.Value) + 1;
         if (found.Last.Index > wanted.Last.Index && found.Last.Index > wanted.Start.At.Index)
         {
-            return $"it has entries up to {found.Last}, and there were none above {wanted.Last}";
+            return $"the log has entries up to {found.Last}, but none were written after {wanted.Last}";
         }
 
         return LogCompare.DifferInEntries(wanted, found, first, found.Last.Index.Value);
@@ -313,7 +334,7 @@ internal sealed partial class LogDriver
             }
             else if (richer is not null)
             {
-                // The in-flight batch may have been read, and with it a later commit index.
+                // Recovery may have read the in-flight batch, which can have a later commit index.
                 GroupState latest =
                     _inFlight?.GetValueOrDefault(id) is { } inFlight && inFlight.Life == richer.Life
                         ? inFlight
@@ -335,7 +356,7 @@ internal sealed partial class LogDriver
         {
             Require(
                 log.LastOf(group.Id) == group.Last,
-                $"g{group.Id.Value} ends at {log.LastOf(group.Id)} and was reported to end at {group.Last}"
+                $"g{group.Id.Value} ends at {log.LastOf(group.Id)}, but recovery reported {group.Last}"
             );
             found.Add(
                 group.Id.Value,
@@ -358,7 +379,8 @@ internal sealed partial class LogDriver
             LogReadOutcome outcome = log.Read(group.Id, new LogIndex(next), group.Last.Index, _buffer);
             Require(
                 outcome == LogReadOutcome.Read && _buffer.Entries.Count > 0,
-                $"g{group.Id.Value} {group.Start.At}..{group.Last} was recovered and {next} reads as {outcome}. {string.Join(' ', log.Recovery.Notes)}"
+                $"g{group.Id.Value} {group.Start.At}..{group.Last} was recovered, but reading entry {next} returned "
+                    + $"{outcome}. {string.Join(' ', log.Recovery.Notes)}"
             );
             foreach (StoredEntry entry in _buffer.Entries)
             {
@@ -367,7 +389,7 @@ internal sealed partial class LogDriver
 
                 Require(
                     run < group.Log.Length && group.Log[run].First.Value <= next && group.Log[run].Term == kept.Id.Term,
-                    $"g{group.Id.Value} {kept} doesn't lie in {string.Join(' ', group.Log)}"
+                    $"g{group.Id.Value} {kept} is not in the reported term runs {string.Join(' ', group.Log)}"
                 );
                 if (kept.Kind == EntryKind.Membership)
                 {
@@ -375,7 +397,7 @@ internal sealed partial class LogDriver
                         memberships < group.Memberships.Length
                             && group.Memberships[memberships].Index == kept.Id.Index
                             && group.Memberships[memberships].Membership.Span.SequenceEqual(kept.Payload.Span),
-                        $"g{group.Id.Value} doesn't report the membership in {kept}"
+                        $"recovery of g{group.Id.Value} didn't report the membership entry {kept}"
                     );
                     memberships++;
                 }
@@ -387,13 +409,14 @@ internal sealed partial class LogDriver
 
         Require(
             memberships == group.Memberships.Length,
-            $"g{group.Id.Value} reports {group.Memberships.Length} memberships and has {memberships}"
+            $"recovery of g{group.Id.Value} reported {group.Memberships.Length} membership entries, but the log "
+                + $"has {memberships}"
         );
         return entries;
     }
 
-    // Copy the entry, because the next read reuses the buffer. If it equals the model's entry, which was verified on
-    // creation, reuse that instead.
+    // Copy the entry, because the next read reuses the buffer. If the model has an equal entry, which was verified on
+    // creation, reuse that one instead.
     private static StoredEntry Keep(GroupState? model, in StoredEntry entry, ulong index)
     {
         if (
@@ -407,7 +430,10 @@ internal sealed partial class LogDriver
         }
 
         StoredEntry copy = entry with { Payload = entry.Payload.ToArray() };
-        Require(copy.IsIntact && copy.Id.Index.Value == index, $"entry {index} reads as {copy}");
+        Require(
+            copy.IsIntact && copy.Id.Index.Value == index,
+            $"reading entry {index} returned a corrupt or wrong entry: {copy}"
+        );
         return copy;
     }
 }

@@ -6,7 +6,7 @@ using Graft.Storage;
 
 namespace Graft.Simulation.Storage;
 
-/// <summary>Drives one log on one disk, and tracks what must, may and must not survive whatever happens next.</summary>
+/// <summary>Drives one log on one disk, and tracks which data must, may and must not survive a crash.</summary>
 /// <remarks>
 /// At most one batch is in flight, so two log states are valid after the process ends in any way: the acknowledged
 /// state, and that state plus the batch being written. Anything in between means that a torn batch was accepted as
@@ -38,7 +38,7 @@ internal sealed partial class LogDriver
     private ImmutableSortedDictionary<ulong, GroupState>? _unproven;
     private ulong _durableBatch;
 
-    // The last durable batch when the in-flight one was written, and whether the log is currently in a write or flush
+    // The last durable batch when the in-flight batch was written, and whether the log is currently in a write or flush
     // call.
     private ulong _batchBefore;
     private bool _isWriting;
@@ -133,7 +133,8 @@ internal sealed partial class LogDriver
 
         Require(
             Log.LastOf(write.Group) == Of(write.Group).Last,
-            $"g{write.Group.Value} ends at {Log.LastOf(write.Group)} in memory instead of {Of(write.Group).Last}"
+            $"g{write.Group.Value} ends at {Log.LastOf(write.Group)} in memory, but the model expects "
+                + $"{Of(write.Group).Last}"
         );
         if (outcome == StageOutcome.Staged)
         {
@@ -173,7 +174,7 @@ internal sealed partial class LogDriver
         {
             Require(
                 !token.Covers(write),
-                $"the flush of batch {token.Batch} covers a write of batch {write.Batch}, which isn't written"
+                $"the flush of batch {token.Batch} covers a write of batch {write.Batch}, which hasn't been written yet"
             );
         }
 
@@ -182,7 +183,10 @@ internal sealed partial class LogDriver
         _clean.May = false;
         _written.Clear();
         (_acknowledged, _inFlight) = (_inFlight!, null);
-        Require(token.Batch > _durableBatch, $"batch {token.Batch} was flushed after {_durableBatch}");
+        Require(
+            token.Batch > _durableBatch,
+            $"batch numbers must increase, but batch {token.Batch} was flushed after batch {_durableBatch}"
+        );
         _durableBatch = token.Batch;
         _history = _history.Add((token.Batch, _acknowledged));
         return token;
@@ -257,40 +261,42 @@ internal sealed partial class LogDriver
             outcome == LogReadOutcome.Damaged
                 ? mayFail || IsCorrupted
                 : (outcome == LogReadOutcome.Read) == (isThere || first > last),
-            $"reading g{group.Value} {first}..{last} gives {outcome}, and the group has {state.Start.At.Index.Value + 1}..{state.Last.Index.Value}"
+            $"reading g{group.Value} {first}..{last} returned {outcome}, but the group has entries "
+                + $"{state.Start.At.Index.Value + 1}..{state.Last.Index.Value}"
         );
         ulong index = first;
         foreach (StoredEntry entry in _buffer.Entries)
         {
             Require(
                 state.Knows(index) && index <= last && LogCompare.AreEqual(state.At(index), entry),
-                $"g{group.Value} entry {index} reads as {entry} instead of {(state.Knows(index) ? state.At(index).ToString() : "nothing")}"
+                $"reading g{group.Value} entry {index} returned {entry} instead of "
+                    + $"{(state.Knows(index) ? state.At(index).ToString() : "no entry")}"
             );
             index++;
         }
 
         Require(
             outcome != LogReadOutcome.Read || first > last || index > first,
-            $"reading g{group.Value} {first}..{last} brings nothing"
+            $"reading g{group.Value} {first}..{last} returned no entries"
         );
     }
 
-    internal static void Require(bool holds, string what)
+    internal static void Require(bool holds, string message)
     {
         if (!holds)
         {
-            throw new InvariantViolationException(what);
+            throw new InvariantViolationException(message);
         }
     }
 
     internal static void Require(
         bool holds,
-        [InterpolatedStringHandlerArgument(nameof(holds))] ref LazyAssertionMessage what
+        [InterpolatedStringHandlerArgument(nameof(holds))] ref LazyAssertionMessage message
     )
     {
         if (!holds)
         {
-            throw new InvariantViolationException(what.Text());
+            throw new InvariantViolationException(message.Text());
         }
     }
 
@@ -308,7 +314,7 @@ internal sealed partial class LogDriver
         return staged;
     }
 
-    // Accounts for batches that the log wrote on its own, which follow the last batch with data.
+    // Accounts for the internal batches that the log wrote after the last batch with data.
     private void Settle()
     {
         _durableBatch = Math.Max(_durableBatch, Log!.DurableBatch);

@@ -27,8 +27,8 @@ public sealed partial class LogWorld
         }
     }
 
-    // A lost or misdirected write is invisible while it is in the page cache. Once exposed, it is checked as
-    // corruption.
+    // A lost or misdirected write goes unnoticed while the data is in the page cache. After eviction or a crash, the
+    // damage is checked as corruption.
     private void PlanFalseWrite()
     {
         if (_options.FalseWrites && _faults.Chance(15))
@@ -52,7 +52,9 @@ public sealed partial class LogWorld
         long made = _disk.Count(DiskFault.LostWrite) + _disk.Count(DiskFault.MisdirectedWrite);
         if (made > _damages && _options.FalseWrites)
         {
-            Trace(string.Create(CultureInfo.InvariantCulture, $"{made - _damages} false writes come to light"));
+            Trace(
+                string.Create(CultureInfo.InvariantCulture, $"{made - _damages} lost or misdirected writes are exposed")
+            );
             _damages = made;
             _driver.IsCorrupted = true;
         }
@@ -62,7 +64,7 @@ public sealed partial class LogWorld
     {
         if (_faults.Chance(300))
         {
-            Trace("closes in order");
+            Trace("clean shutdown");
             _driver.Close();
             if (_options.Rots && _faults.Chance(500))
             {
@@ -144,20 +146,27 @@ public sealed partial class LogWorld
             {
                 case 0 or 1 or 2:
                     int bit = _faults.Next(0, 7);
-                    Trace(string.Create(CultureInfo.InvariantCulture, $"bit {bit} of {file} @{at} flips"));
+                    Trace(string.Create(CultureInfo.InvariantCulture, $"bit {bit} of {file} @{at} is flipped"));
                     _disk.FlipBit(file, at, bit);
                     break;
                 case 3:
-                    Trace(string.Create(CultureInfo.InvariantCulture, $"the sector of {file} @{at} is zeros"));
+                    Trace(string.Create(CultureInfo.InvariantCulture, $"the sector of {file} @{at} is zeroed"));
                     _disk.LoseSector(file, at, LostSectorContent.Zeros);
                     break;
                 case 4:
-                    Trace(string.Create(CultureInfo.InvariantCulture, $"the sector of {file} @{at} is what it was"));
+                    Trace(
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"the sector of {file} @{at} reverts to its old content"
+                        )
+                    );
                     _disk.LoseSector(file, at, LostSectorContent.Old);
                     break;
                 case 5:
                     int length = _faults.Next(1, 8) * 512;
-                    Trace(string.Create(CultureInfo.InvariantCulture, $"{length} bytes of {file} @{at} can't be read"));
+                    Trace(
+                        string.Create(CultureInfo.InvariantCulture, $"{length} bytes of {file} @{at} become unreadable")
+                    );
                     for (int lost = at / 512 * 512; lost < at + length && lost < bytes.Length; lost += 512)
                     {
                         // Zero the sectors too, so that the checker can't read them either.
@@ -167,7 +176,7 @@ public sealed partial class LogWorld
                     _disk.MakeUnreadable(file, at / 512 * 512, length);
                     break;
                 case 6 when _faults.Chance(500):
-                    Trace($"{file} is gone");
+                    Trace($"{file} is deleted");
                     _disk.Delete(file);
                     _disk.FlushDirectory("log");
                     break;
@@ -175,7 +184,7 @@ public sealed partial class LogWorld
                     int sectors = _faults.Chance(300) ? bytes.Length / 512 : _faults.Next(1, 16);
                     int from = sectors * 512 >= bytes.Length ? 0 : at / 512 * 512;
                     Trace(
-                        string.Create(CultureInfo.InvariantCulture, $"{sectors} sectors of {file} @{from} are zeros")
+                        string.Create(CultureInfo.InvariantCulture, $"{sectors} sectors of {file} @{from} are zeroed")
                     );
                     for (int sector = 0; sector < sectors && from + (sector * 512) < bytes.Length; sector++)
                     {

@@ -6,7 +6,7 @@ using Graft.Storage;
 namespace Graft.Simulation.Storage;
 
 /// <summary>
-/// Runs one seed: a history of a log on a simulated disk, checked against a reference model at every step.
+/// Simulates a write-ahead log on a faulty disk for one seed, and checks every step against a reference model.
 /// </summary>
 /// <remarks>docs/internals/storage-testing.md describes the scenarios and the checks.</remarks>
 public sealed partial class LogWorld
@@ -63,7 +63,7 @@ public sealed partial class LogWorld
         catch (StorageRefusedException refused) when (world._driver.IsCorrupted && world._driver.IsIdentityLost())
         {
             // The log's identity is lost. The node would rejoin as a new one, so this history ends here.
-            world.Trace($"the end: {refused.Message}");
+            world.Trace($"run ends because the node identity is lost: {refused.Message}");
         }
         catch (InvariantViolationException violation)
         {
@@ -78,10 +78,10 @@ public sealed partial class LogWorld
 
         if (failure is not null && settings.Trace is not null)
         {
-            where = $"{where}\n  the last calls:\n    {string.Join("\n    ", world._disk.TraceLines)}";
+            where = $"{where}\n  last disk calls:\n    {string.Join("\n    ", world._disk.TraceLines)}";
         }
 
-        world.Trace(failure is null ? "the end" : $"FAILED {failure}");
+        world.Trace(failure is null ? "run passed" : $"FAILED {failure}");
         return new LogSeedReport
         {
             Seed = seed,
@@ -106,9 +106,9 @@ public sealed partial class LogWorld
             Step();
         }
 
-        // Whatever happened before, with a reliable disk, free space and no more faults, the log must open, report its
-        // content and accept writes.
-        Trace("the last restart");
+        // With a reliable disk, free space and no more faults, the log must open, report its content and accept writes,
+        // regardless of earlier faults.
+        Trace("final restart");
         _disk.StopFaults();
         _disk.QuotaBytes = null;
         if (_driver.Log is not null)
@@ -139,7 +139,7 @@ public sealed partial class LogWorld
         }
         catch (ProcessDiedException)
         {
-            Trace("died in a call");
+            Trace("died during a disk call");
             EndProcess(isPowerLost: _faults.Chance(700));
         }
         catch (StorageFailedException failed)
@@ -148,7 +148,7 @@ public sealed partial class LogWorld
                 _options.FailsCalls || _options.Rots || _options.FalseWrites,
                 $"storage failed on a disk without faults: {failed.Message}"
             );
-            Trace($"failed: {failed.Operation} {failed.Path}");
+            Trace($"storage failed: {failed.Operation} {failed.Path}");
             if (_driver.Log is not null)
             {
                 CheckStaysFailed();
@@ -176,7 +176,8 @@ public sealed partial class LogWorld
             Trace(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"opened, incarnation {_driver.Log!.Incarnation}, batch {_driver.Log.DurableBatch}: {string.Join(' ', _driver.Log.Recovery.Notes)}"
+                    $"opened, incarnation {_driver.Log!.Incarnation}, batch {_driver.Log.DurableBatch}: "
+                        + $"{string.Join(' ', _driver.Log.Recovery.Notes)}"
                 )
             );
             if (_options.FillsDisk && _faults.Chance(500))
@@ -186,16 +187,16 @@ public sealed partial class LogWorld
         }
         catch (ProcessDiedException)
         {
-            Trace("died in recovery");
+            Trace("died during recovery");
             EndProcess(isPowerLost: _faults.Chance(700));
         }
         catch (StorageFailedException failed)
         {
             LogDriver.Require(
                 _options.FailsCalls || _options.FillsDisk,
-                $"a start failed on a disk without faults: {failed.Message}"
+                $"opening the log failed on a disk without faults: {failed.Message}"
             );
-            Trace($"a start failed: {failed.Operation} {failed.Path}");
+            Trace($"opening the log failed: {failed.Operation} {failed.Path}");
             EndProcess(isPowerLost: _faults.Chance(700));
             if (failed.InnerException is DiskException { Error: DiskError.NoSpace })
             {
@@ -225,7 +226,7 @@ public sealed partial class LogWorld
             _disk.QuotaBytes = _disk.QuotaBytes is null
                 ? _disk.UsedBytes + _faults.Next(0, (int)_options.Log.SegmentBytes * 2)
                 : null;
-            Trace(_disk.QuotaBytes is null ? "space again" : "the disk fills");
+            Trace(_disk.QuotaBytes is null ? "disk quota removed" : "disk quota set, so the disk will fill up");
         }
 
         switch (_acts.Next(0, 9))
@@ -264,7 +265,7 @@ public sealed partial class LogWorld
 
         if (_faults.Chance(_options.Ends / 2))
         {
-            Trace("ends with a batch staged");
+            Trace("crashes with a batch staged");
             EndProcess(isPowerLost: _faults.Chance(600));
             return;
         }
@@ -286,8 +287,8 @@ public sealed partial class LogWorld
             if (outcome == StageOutcome.NoSpace)
             {
                 // After hitting a full disk, the log rejects writes until maintenance finds free space again.
-                LogDriver.Require(!isHealed, "there is no space on a disk without bounds");
-                Trace("no space");
+                LogDriver.Require(!isHealed, "the log reported a full disk, although the disk has no quota");
+                Trace("disk is full");
                 if (_driver.Log!.HasStaged)
                 {
                     WriteAndFlush();
@@ -319,7 +320,7 @@ public sealed partial class LogWorld
         LogWrite? waiting = takesMore ? StageConcurrently() : null;
         if (_faults.Chance(_options.Ends / 3))
         {
-            Trace("ends between write and flush");
+            Trace("crashes between write and flush");
             EndProcess(isPowerLost: _faults.Chance(500), isInFlight: true);
             return false;
         }
@@ -335,7 +336,7 @@ public sealed partial class LogWorld
         for (int left = _acts.Next(1, _options.BatchWrites); left > 0; left--)
         {
             LogWrite write = _source.Next();
-            Trace($"meanwhile: {LogWriteSource.Describe(write)}");
+            Trace($"staged during the disk write: {LogWriteSource.Describe(write)}");
             if (_driver.Stage(write) != StageOutcome.Staged)
             {
                 return write;
@@ -364,19 +365,19 @@ public sealed partial class LogWorld
     private void CheckStaysFailed()
     {
         WriteAheadLog log = _driver.Log!;
-        LogDriver.Require(log.Failure is not null, "a call failed and the log doesn't say so");
+        LogDriver.Require(log.Failure is not null, "a disk call failed, but the log reports no failure");
         LogWrite write = _source.Next();
         try
         {
             log.Stage(write);
-            LogDriver.Require(false, "a log that failed takes more");
+            LogDriver.Require(false, "a failed log must reject further writes");
         }
         catch (StorageFailedException) { }
 
         try
         {
             log.Flush();
-            LogDriver.Require(false, "a log that failed flushes again");
+            LogDriver.Require(false, "a failed log must reject further flushes");
         }
         catch (StorageFailedException) { }
     }
@@ -407,7 +408,7 @@ public sealed partial class LogWorld
 
         for (int rounds = 0; _driver.Maintain(); rounds++)
         {
-            LogDriver.Require(rounds < 10_000, "maintenance never ends");
+            LogDriver.Require(rounds < 10_000, "log maintenance must eventually finish");
         }
 
         // Space freed by this write is only reclaimed by the next one.
@@ -417,7 +418,7 @@ public sealed partial class LogWorld
         long bound = (8 * live) + (10 * _options.Log.SegmentBytes);
         LogDriver.Require(
             _driver.Log!.DiskBytes <= bound,
-            $"{_driver.Log.DiskBytes} bytes on disk for {live} bytes of entries"
+            $"the log must reclaim disk space, but uses {_driver.Log.DiskBytes} bytes for {live} bytes of live entries"
         );
     }
 
@@ -435,11 +436,11 @@ public sealed partial class LogWorld
         return live;
     }
 
-    private void Trace(string what)
+    private void Trace(string message)
     {
         Mix((ulong)_disk.CallCount);
-        Mix((ulong)what.Length);
-        _trace?.Invoke(string.Create(CultureInfo.InvariantCulture, $"{_steps, 5} {_disk.CallCount, 6}  {what}"));
+        Mix((ulong)message.Length);
+        _trace?.Invoke(string.Create(CultureInfo.InvariantCulture, $"{_steps, 5} {_disk.CallCount, 6}  {message}"));
     }
 
     private void Mix(ulong value) => _digest = unchecked((_digest ^ value) * 1099511628211);

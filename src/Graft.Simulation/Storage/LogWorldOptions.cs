@@ -76,7 +76,7 @@ internal sealed class LogWorldOptions
         Name("end", Ends);
         Name("short", ShortReads);
         Name("stall", Stalls);
-        Name("beside", Overlaps);
+        Name("overlap", Overlaps);
         _names.Add(Disk.Journal.ToString());
         _names.Add(Disk.FailedFlush.ToString());
         _names.AddRange(
@@ -85,8 +85,8 @@ internal sealed class LogWorldOptions
                 (DiesInCalls, "dies-in-calls"),
                 (FailsCalls, "fails-calls"),
                 (FillsDisk, "fills-disk"),
-                (Rots, "rots"),
-                (FalseWrites, "false-writes"),
+                (Rots, "corruption"),
+                (FalseWrites, "lost-or-misdirected-writes"),
             }
                 .Where(flag => flag.Item1)
                 .Select(flag => flag.Item2)
@@ -132,7 +132,9 @@ internal sealed class LogWorldOptions
 
     internal int ShortReads { get; }
 
-    /// <summary>The number of batches per thousand during whose disk write the next batch is started.</summary>
+    /// <summary>
+    /// The number of batches per thousand for which staging of the next batch overlaps the disk write.
+    /// </summary>
     internal int Overlaps { get; }
 
     /// <summary>The number of writes and flushes per thousand that stall.</summary>

@@ -11,7 +11,7 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
     // Entry IDs are never reused, even across truncations, resets and removals. In a real group, terms guarantee this.
     private ulong _term = 1;
 
-    // One in this many payloads looks like a record, except for the salt.
+    // One in this many payloads contains a forged record header, which lacks only the salt.
     private const ulong ForgesEvery = 5;
 
     internal GroupId PickGroup() => new((ulong)random.Next(1, options.Groups));
@@ -101,7 +101,7 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
     internal static string Describe(LogWrite write) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"g{write.Group.Value}{(write.IsRemoval ? " removed" : "")}{(write.HardState is { } hard ? $" {hard}" : "")}{(write.Start is { } start ? $" start {start.At}{(write.IsReset ? " reset" : "")}" : "")}{(write.TruncateAfter is { } after ? $" truncated after {after.Value}" : "")}{(write.ForgetsLoss ? " forgets its loss" : "")}{(write.Count > 0 ? $" {write.Entries[0].Id}..{write.Entries[^1].Id}" : "")}"
+            $"g{write.Group.Value}{(write.IsRemoval ? " removed" : "")}{(write.HardState is { } hard ? $" {hard}" : "")}{(write.Start is { } start ? $" start {start.At}{(write.IsReset ? " reset" : "")}" : "")}{(write.TruncateAfter is { } after ? $" truncated after {after.Value}" : "")}{(write.ForgetsLoss ? " loss record cleared" : "")}{(write.Count > 0 ? $" {write.Entries[0].Id}..{write.Entries[^1].Id}" : "")}"
         );
 
     private void AddEntries(LogWrite write, ulong last, GroupState? committed)

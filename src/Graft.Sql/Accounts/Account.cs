@@ -6,7 +6,7 @@ namespace Graft.Sqlite;
 /// <param name="Name">The username.</param>
 /// <param name="Rights">The account's permissions.</param>
 /// <param name="Password">
-/// The verifier of its password, or null if it authenticates only with tokens. Never disclosed to clients.
+/// The password verifier, or null if the account authenticates only with tokens. Never disclosed to clients.
 /// </param>
 public sealed record Account(string Name, AccountRights Rights, Verifier? Password)
 {

@@ -21,7 +21,7 @@ public abstract record AccountChange(ulong Expected)
 
     /// <summary>Adds a token.</summary>
     /// <param name="Expected">The expected revision of the account list.</param>
-    /// <param name="Token">The token, with its secret's verifier.</param>
+    /// <param name="Token">The token, including the verifier of the secret.</param>
     public sealed record AddToken(ulong Expected, AccountToken Token) : AccountChange(Expected);
 
     /// <summary>Revokes a token.</summary>

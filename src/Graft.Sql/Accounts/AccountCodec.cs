@@ -113,7 +113,7 @@ internal static class AccountCodec
         var reader = new SqlByteReader(bytes);
         if (reader.ReadByte("a list of accounts") != SqlFormat.Version)
         {
-            throw new SqlFormatException("Expected a list of accounts of a version that is known.", isUnknown: true);
+            throw new SqlFormatException("The account list has an unsupported format version.", isUnknown: true);
         }
 
         var list = AccountList.Empty with { Revision = (ulong)reader.ReadNumber("a revision", 0, long.MaxValue) };
@@ -231,9 +231,9 @@ internal static class AccountCodec
                 reader.ReadBlob("a key")
             );
         }
-        catch (ArgumentException wrong)
+        catch (ArgumentException exception)
         {
-            throw new SqlFormatException(wrong.Message);
+            throw new SqlFormatException(exception.Message);
         }
     }
 

@@ -8,10 +8,10 @@ namespace Graft.Sqlite;
 /// <param name="IsAdministrator">
 /// Whether the account may do everything, including changing membership, leadership and accounts.
 /// </param>
-/// <param name="Everywhere">Its access to all tables, including those created later.</param>
+/// <param name="Everywhere">The account's access to all tables, including those created later.</param>
 /// <param name="Tables">
-/// Its additional access to specific tables, by name. ASCII letters in the names are lowercase, matching how SQLite
-/// compares them.
+/// The account's additional access to specific tables, by name. ASCII letters in the names are lowercase, matching how
+/// SQLite compares them.
 /// </param>
 public sealed record AccountRights(
     bool IsAdministrator,

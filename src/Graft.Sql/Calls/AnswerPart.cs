@@ -20,17 +20,17 @@ internal readonly record struct AnswerPart(bool HasMore, bool IsCut, NodeId Node
     internal static AnswerPart Read(ReadOnlyMemory<byte> bytes)
     {
         var reader = new SqlByteReader(bytes);
-        int flags = reader.ReadByte("the flags of a part");
+        int flags = reader.ReadByte("the flags of a result part");
         return new AnswerPart(
             (flags & MoreFlag) != 0,
             (flags & CutFlag) != 0,
-            new NodeId(unchecked((ulong)reader.ReadInt64("a node"))),
-            unchecked((ulong)reader.ReadInt64("an answer")),
+            new NodeId(unchecked((ulong)reader.ReadInt64("a node ID"))),
+            unchecked((ulong)reader.ReadInt64("a result ID")),
             reader.Rest
         );
     }
 
-    /// <summary>Encodes the part with its header.</summary>
+    /// <summary>Encodes the part's header and data.</summary>
     internal byte[] Encode()
     {
         using var writer = new SqlByteWriter();

@@ -14,7 +14,7 @@ internal interface ITransactionHost
     /// <inheritdoc cref="SqlTransaction.IsOpen"/>
     bool IsOpen { get; }
 
-    /// <summary>The reason the transaction ended, if the caller didn't end it.</summary>
+    /// <summary>The reason the transaction was aborted; null if it is open or the caller ended it.</summary>
     SqlFailure? WhyBroken { get; }
 
     /// <inheritdoc cref="SqlTransaction.ExecuteAsync(SqlRequest, int, CancellationToken)"/>

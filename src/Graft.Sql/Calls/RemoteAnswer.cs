@@ -26,23 +26,23 @@ internal sealed class RemoteAnswer(
         {
             while (true)
             {
-                ReadOnlyMemory<byte> piece = part.Bytes;
+                ReadOnlyMemory<byte> chunk = part.Bytes;
                 if (part.IsCut)
                 {
                     using var whole = new SqlByteWriter();
-                    piece.Span.CopyTo(whole.Take(piece.Length));
+                    chunk.Span.CopyTo(whole.Take(chunk.Length));
                     while (part.IsCut)
                     {
                         part = await FetchNextAsync(cancellation);
                         part.Bytes.Span.CopyTo(whole.Take(part.Bytes.Length));
                     }
 
-                    piece = whole.Written.ToArray();
+                    chunk = whole.Written.ToArray();
                 }
 
                 // Prefetch the next part while the caller processes this one.
                 next = part.HasMore ? FetchNextAsync(cancellation) : null;
-                yield return SqlAnswerCodec.Decode(piece);
+                yield return SqlAnswerCodec.Decode(chunk);
                 if (next is null)
                 {
                     break;
@@ -68,11 +68,13 @@ internal sealed class RemoteAnswer(
         {
             result = await query(call.Encode(), ReadConsistency.LocalAt(first.Node), cancellation);
         }
-        catch (ReadFailedException lost)
+        catch (ReadFailedException exception)
         {
             throw new ReadFailedException(
                 RejectReason.TimedOut,
-                $"The rest of the answer is lost: {first.Node} has it, and can't be reached. Ask again. " + lost.Message
+                $"The rest of the result is lost: node {first.Node}, which holds it, is unreachable. "
+                    + "Run the query again. "
+                    + exception.Message
             );
         }
 
@@ -81,7 +83,7 @@ internal sealed class RemoteAnswer(
             ? AnswerPart.Read(part)
             : throw new ReadFailedException(
                 RejectReason.TimedOut,
-                $"The rest of the answer is lost: {failure.Message}. Ask again."
+                $"The rest of the result is lost: {failure.Message}. Run the query again."
             );
     }
 
@@ -89,11 +91,12 @@ internal sealed class RemoteAnswer(
     {
         try
         {
-            // Send this before awaiting the prefetch, because the node may still be computing the next part.
+            // Send the discard request before awaiting the prefetch, because the node may still be computing the next
+            // part.
             var call = new RemoteCall(RemoteCallKind.Forget, first.Node.Value, first.Id, 0, default);
             await query(call.Encode(), ReadConsistency.LocalAt(first.Node), CancellationToken.None);
         }
-        catch (Exception unheard) when (IsOfCall(unheard))
+        catch (Exception exception) when (IsCallFailure(exception))
         {
             // The node discards the result after a timeout anyway.
         }
@@ -102,12 +105,12 @@ internal sealed class RemoteAnswer(
         {
             await (next ?? Task.CompletedTask);
         }
-        catch (Exception unheard) when (IsOfCall(unheard))
+        catch (Exception exception) when (IsCallFailure(exception))
         {
-            // The part is no longer needed, or its failure was already reported to the caller.
+            // The caller doesn't need the prefetched part, or has already seen the failure.
         }
     }
 
-    private static bool IsOfCall(Exception failure) =>
+    private static bool IsCallFailure(Exception failure) =>
         failure is GraftException or ObjectDisposedException or OperationCanceledException or SqlFormatException;
 }

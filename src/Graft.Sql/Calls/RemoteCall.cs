@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A client's call about state that a remote node holds for it: an open transaction or the rest of a large result.
+/// A call from a client to the node that holds the client's open transaction or the rest of a large result.
 /// </summary>
 /// <param name="Kind">The operation.</param>
 /// <param name="Node">The node that holds the transaction, or zero to begin one.</param>
@@ -41,21 +41,21 @@ internal readonly record struct RemoteCall(
     internal static RemoteCall Read(ReadOnlyMemory<byte> query)
     {
         var reader = new SqlByteReader(query);
-        var kind = (RemoteCallKind)reader.ReadByte("what is asked of a transaction");
-        ulong node = unchecked((ulong)reader.ReadInt64("a node"));
-        ulong id = unchecked((ulong)reader.ReadInt64("a transaction"));
+        var kind = (RemoteCallKind)reader.ReadByte("the kind of a transaction call");
+        ulong node = unchecked((ulong)reader.ReadInt64("a node ID"));
+        ulong id = unchecked((ulong)reader.ReadInt64("a transaction ID"));
         var call = new RemoteCall(
             kind,
             node,
             id,
-            reader.ReadNumber("the number of a call", 0, long.MaxValue),
-            reader.ReadBlob("the length of a call")
+            reader.ReadNumber("a call sequence number", 0, long.MaxValue),
+            reader.ReadBlob("the length of a call body")
         );
         reader.ExpectEnd();
         return kind is >= RemoteCallKind.Begin and <= RemoteCallKind.Forget
             ? call
             : throw new SqlFormatException(
-                $"Expected a call of a transaction, found kind {(byte)kind}.",
+                $"Expected a transaction call of a known kind, found kind {(byte)kind}.",
                 isUnknown: true
             );
     }
@@ -88,8 +88,8 @@ internal readonly record struct RemoteCall(
             IsReadOnly = (flags & ReadOnly) != 0,
             ForeignKeysOff = (flags & ForeignKeysOff) != 0,
             StepBudget = reader.ReadNumber("a step budget", 0, long.MaxValue),
-            IdleMax = TimeSpan.FromMilliseconds(reader.ReadNumber("a limit of time", 0, MillisecondsMax), 0),
-            LifeMax = TimeSpan.FromMilliseconds(reader.ReadNumber("a limit of time", 0, MillisecondsMax), 0),
+            IdleMax = TimeSpan.FromMilliseconds(reader.ReadNumber("an idle timeout", 0, MillisecondsMax), 0),
+            LifeMax = TimeSpan.FromMilliseconds(reader.ReadNumber("a maximum lifetime", 0, MillisecondsMax), 0),
             IsCommittedElsewhere = true,
         };
         first = reader.Rest;
@@ -104,7 +104,7 @@ internal readonly record struct RemoteCall(
     internal static byte[] EncodeAnswer(ReadOnlySpan<byte> answer, bool hasOnlyRead = false) =>
         [hasOnlyRead ? OnlyRead : (byte)0, .. answer];
 
-    /// <summary>Whether a response reports that its transaction has written nothing so far.</summary>
+    /// <summary>Whether a response reports that the transaction has written nothing so far.</summary>
     internal static bool HasOnlyRead(ReadOnlyMemory<byte> answer) => answer.Span is [OnlyRead, ..];
 
     /// <summary>
@@ -134,14 +134,14 @@ internal readonly record struct RemoteCall(
     {
         (failure, isOpen) = (null, true);
         var reader = new SqlByteReader(answer);
-        if (reader.ReadByte("whether a call was refused") != Refused)
+        if (reader.ReadByte("the status of a response") != Refused)
         {
             return reader.Rest;
         }
 
-        isOpen = reader.ReadByte("whether a transaction is open") == 1;
-        int code = (int)reader.ReadNumber("a code", 0, int.MaxValue);
-        failure = new SqlFailure(SqlFailure.OfRequest, code, reader.ReadText("the length of a message"));
+        isOpen = reader.ReadByte("the state of a transaction") == 1;
+        int code = (int)reader.ReadNumber("an error code", 0, int.MaxValue);
+        failure = new SqlFailure(SqlFailure.OfRequest, code, reader.ReadText("the length of an error message"));
         return default;
     }
 }

@@ -3,7 +3,9 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>A transaction that is open on a remote node. The client commits it by submitting a write itself.</summary>
+/// <summary>
+/// A transaction that is open on a remote node. To commit, the client submits the commit command as an ordinary write.
+/// </summary>
 internal sealed class RemoteTransaction : ITransactionHost
 {
     private readonly Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> _query;
@@ -86,8 +88,8 @@ internal sealed class RemoteTransaction : ITransactionHost
     {
         if (IsOpen && _hasOnlyRead)
         {
-            // A read-only transaction saw one consistent snapshot, so it succeeds whatever has happened to its node
-            // since.
+            // A transaction that only read saw one consistent snapshot, so the commit succeeds even if the node has
+            // failed since.
             IsOpen = false;
             _ = ReportOutcomeAsync(RolledBack());
             return null;
@@ -104,8 +106,8 @@ internal sealed class RemoteTransaction : ITransactionHost
         WriteResult written = await WriteAsync(command, cancellation);
         SqlFailure? failure = SqlAnswerCodec.Decode(written.Answer).FirstFailure;
 
-        // Let the node release the transaction and update its statistics. If this fails, the node releases it after a
-        // timeout.
+        // Let the node release the transaction and update statistics. If this call fails, the node releases the
+        // transaction after a timeout.
         _ = ReportOutcomeAsync(
             failure is null ? RemoteCall.EncodeAnswer([]) : RemoteCall.EncodeRefusal(failure, isOpen: false)
         );
@@ -121,8 +123,8 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
     }
 
-    // Begins on whichever node responds and runs the first statements there. If the response is lost, the next call
-    // begins a new transaction, and this one is never committed.
+    // Begins the transaction on whichever node responds and runs the first statements there. If the response is lost,
+    // the next call begins a new transaction, and the first one is never committed.
     private async ValueTask<ReadOnlyMemory<byte>> BeginAsync(
         ReadOnlyMemory<byte> statements,
         CancellationToken cancellation
@@ -152,17 +154,21 @@ internal sealed class RemoteTransaction : ITransactionHost
         {
             return await _write(command, cancellation);
         }
-        catch (RejectedException large) when (large.Reason == RejectReason.TooLarge)
+        catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge)
         {
             return await SqlParts.SendAsync(command, (part, _) => _write(part, cancellation));
         }
     }
 
     // Ends the transaction without waiting for the node, which may be down.
-    private void Break(string why)
+    private void Abort(string reason)
     {
         IsOpen = false;
-        WhyBroken = new SqlFailure(SqlFailure.OfRequest, ResultCode.BusySnapshot, $"{why}; run the transaction again");
+        WhyBroken = new SqlFailure(
+            SqlFailure.OfRequest,
+            ResultCode.BusySnapshot,
+            $"{reason}; run the transaction again"
+        );
         _ = ReportOutcomeAsync(RolledBack());
     }
 
@@ -173,10 +179,10 @@ internal sealed class RemoteTransaction : ITransactionHost
             var call = new RemoteCall(RemoteCallKind.End, _node.Value, Id, ++_number, outcome);
             await _query(call.Encode(), ReadConsistency.LocalAt(_node), CancellationToken.None);
         }
-        catch (Exception unheard)
-            when (unheard is GraftException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is GraftException or ObjectDisposedException or OperationCanceledException)
         {
-            // The node rolls the transaction back when it times out.
+            // The node rolls back the transaction after the idle timeout anyway.
         }
     }
 
@@ -199,21 +205,21 @@ internal sealed class RemoteTransaction : ITransactionHost
         {
             result = await _query(call.Encode(), ReadConsistency.LocalAt(_node), cancellation);
         }
-        catch (ReadFailedException lost) when (lost.Reason == RejectReason.NotLeader)
+        catch (ReadFailedException exception) when (exception.Reason == RejectReason.NotLeader)
         {
-            // Nothing commits until this client submits the commit, so it is safe to report a rollback.
-            Break("the node that had the transaction can't be reached");
+            // Nothing is committed until this client submits the commit, so reporting a rollback is safe.
+            Abort("the node that holds the transaction is unreachable");
             throw TransactionRefusedException.Of(WhyBroken!);
         }
-        catch (Exception lost)
+        catch (Exception exception)
             when (kind is RemoteCallKind.Execute or RemoteCallKind.Stream
-                && lost is not OperationCanceledException
-                && lost is OverloadedException or not RejectedException
+                && exception is not OperationCanceledException
+                && exception is OverloadedException or not RejectedException
             )
         {
             // The statements may have run, since an earlier attempt of the call may have arrived. Abort, or a commit
             // would include statements that the caller saw fail.
-            Break("the answer to a statement was lost");
+            Abort("the response to a statement was lost");
             throw;
         }
 

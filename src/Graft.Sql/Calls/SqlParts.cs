@@ -6,8 +6,7 @@ namespace Graft.Sqlite;
 /// Sends a request that exceeds the maximum log entry size as several parts, which take effect atomically.
 /// </summary>
 /// <remarks>
-/// A cluster accepts multi-part requests once all its members run a release that supports them. Until then it rejects
-/// them.
+/// A cluster rejects multi-part requests until all members run a release that supports them.
 /// </remarks>
 public static class SqlParts
 {
@@ -20,8 +19,10 @@ public static class SqlParts
     /// Writes a command, like <c>GraftClient.WriteAsync</c>. The second argument is true for the final command, which
     /// makes the request take effect and should be written in the caller's session.
     /// </param>
-    /// <returns>The request's result, or the rejection of a part, in which case nothing took effect.</returns>
-    /// <exception cref="RejectedException">A part wasn't accepted. Nothing took effect.</exception>
+    /// <returns>The request's result, or the rejection of a part, in which case nothing was applied.</returns>
+    /// <exception cref="RejectedException">
+    /// The request is too large, or a part wasn't accepted. Nothing was applied.
+    /// </exception>
     /// <exception cref="UnknownOutcomeException">The request may or may not take effect.</exception>
     public static async ValueTask<WriteResult> SendAsync(
         ReadOnlyMemory<byte> command,
@@ -33,7 +34,8 @@ public static class SqlParts
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
-                $"The request has {command.Length} bytes; {CommandBytesMax} are the most that a cluster takes. Split it."
+                $"The request is too large: {command.Length} bytes, but the limit is {CommandBytesMax} bytes. "
+                    + "Split it into smaller requests."
             );
         }
 
@@ -48,11 +50,12 @@ public static class SqlParts
             {
                 throw new RejectedException(
                     RejectReason.TooLarge,
-                    $"The request has {command.Length} bytes; the cluster takes so long ones once all its nodes run a release that does."
+                    $"The request is too large for one log entry ({command.Length} bytes), and the cluster doesn't "
+                        + "support multi-part requests yet. Upgrade all nodes, or split the request."
                 );
             }
 
-            LogIndex place = sent.Index;
+            LogIndex beginIndex = sent.Index;
             for (
                 int at = 0;
                 at < command.Length && SqlWire.DecodeAnswer(sent.Answer).Refusal is null;
@@ -61,7 +64,7 @@ public static class SqlParts
             {
                 int length = Math.Min(CommandParts.PartBytes, command.Length - at);
                 sent = await write(
-                    CommandParts.EncodePart(place, at / CommandParts.PartBytes, command.Span.Slice(at, length)),
+                    CommandParts.EncodePart(beginIndex, at / CommandParts.PartBytes, command.Span.Slice(at, length)),
                     false
                 );
             }
@@ -71,13 +74,14 @@ public static class SqlParts
                 return sent;
             }
 
-            command = CommandParts.EncodeEnd(place);
+            command = CommandParts.EncodeEnd(beginIndex);
         }
         catch (UnknownOutcomeException unknown)
         {
             throw new RejectedException(
                 RejectReason.TimedOut,
-                $"A part of the request may not have arrived, so nothing has happened; send it again. {unknown.Message}"
+                "A part of the request may not have been delivered. Nothing was applied. Send the request again. "
+                    + $"{unknown.Message}"
             );
         }
 

@@ -10,20 +10,21 @@ namespace Graft.Sqlite;
 public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Applied)
 {
     /// <summary>
-    /// Runs a query remotely through a <c>GraftClient</c> and streams its result, which is never held in memory in
+    /// Runs a query remotely through a <c>GraftClient</c> and streams the result, which is never held in memory in
     /// full, on either the client or the node. A small result needs no more calls than <c>GraftClient.QueryAsync</c>.
     /// </summary>
     /// <remarks>
-    /// The node keeps the rest of a larger result until it has been fetched, the enumerator is disposed, or no part has
-    /// been requested for a minute. If the node fails in the meantime, the enumerator throws a
+    /// The node keeps the rest of a larger result until the last part is fetched, the enumerator is disposed, or no
+    /// part has been requested for a minute. If the node fails in the meantime, the enumerator throws a
     /// <see cref="ReadFailedException"/>.
     /// </remarks>
     /// <param name="ask">
-    /// Sends a query to a node, like <c>GraftClient.QueryAsync</c>. It is called for each chunk, and may send the same
-    /// query more than once.
+    /// Sends a query to a node, like <c>GraftClient.QueryAsync</c>. The delegate is called for each chunk, and may send
+    /// the same query more than once.
     /// </param>
     /// <param name="query">
-    /// The statements. A row or byte limit of <see cref="int.MaxValue"/> means unlimited. Its <c>Asker</c> is ignored.
+    /// The statements. A row or byte limit of <see cref="int.MaxValue"/> means unlimited. The query's <c>Asker</c> is
+    /// ignored.
     /// </param>
     /// <param name="consistency">The read consistency. The default is linearizable.</param>
     /// <param name="cancellation">Cancels the wait for the first chunk.</param>
@@ -39,16 +40,16 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
     {
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentNullException.ThrowIfNull(query);
-        byte[] asked = SqlQueryCodec.Encode(query with { Asker = null });
+        byte[] encoded = SqlQueryCodec.Encode(query with { Asker = null });
         QueryResult read;
         try
         {
-            read = await ask(new RemoteCall(RemoteCallKind.Read, 0, 0, 0, asked).Encode(), consistency, cancellation);
+            read = await ask(new RemoteCall(RemoteCallKind.Read, 0, 0, 0, encoded).Encode(), consistency, cancellation);
         }
         catch (QueryFailedException)
         {
             // Nodes of older releases don't support streaming, so fall back to a plain query.
-            read = await ask(asked, consistency, cancellation);
+            read = await ask(encoded, consistency, cancellation);
             return new SqlStream(OneAsync(SqlAnswerCodec.Decode(read.Answer)), read.Applied);
         }
 

@@ -3,13 +3,13 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// An interactive transaction, which stays open across requests. It sees a snapshot of the database from when it began,
-/// plus its own changes, which others see once it commits. It uses optimistic concurrency control, so it never blocks
-/// other clients.
+/// An interactive transaction, which stays open across requests. Statements see a snapshot of the database from the
+/// start of the transaction, plus the transaction's own changes, which become visible to others at commit. The
+/// transaction uses optimistic concurrency control, so it never blocks other clients.
 /// </summary>
 /// <remarks>
 /// The transaction runs on a private copy of the database on one node. <see cref="CommitAsync"/> makes every node rerun
-/// its statements, and keeps the changes only if all results are unchanged. Requests run sequentially. Disposing an
+/// the statements, and keeps the changes only if all results are unchanged. Requests run sequentially. Disposing an
 /// open transaction rolls it back.
 /// </remarks>
 public sealed class SqlTransaction : IAsyncDisposable
@@ -30,21 +30,22 @@ public sealed class SqlTransaction : IAsyncDisposable
     public LogIndex BeganAt => _host.BeganAt;
 
     /// <summary>
-    /// Whether the transaction accepts statements and can be committed. As in SQLite, a statement's error leaves it
-    /// open.
+    /// Whether the transaction accepts statements and can be committed. As in SQLite, a failed statement leaves the
+    /// transaction open.
     /// </summary>
     public bool IsOpen => _host.IsOpen;
 
     /// <summary>Begins a transaction remotely, through a <c>GraftClient</c>.</summary>
     /// <param name="query">
-    /// Sends a query to a node, like <c>GraftClient.QueryAsync</c>. It may send the same query more than once.
+    /// Sends a query to a node, like <c>GraftClient.QueryAsync</c>. The delegate may send the same query more than
+    /// once.
     /// </param>
     /// <param name="write">
-    /// Writes a command, like <c>GraftClient.WriteAsync</c>. The command must take effect only once, however often it
-    /// is sent.
+    /// Writes a command, like <c>GraftClient.WriteAsync</c>. The command must be applied only once, even if it is
+    /// resent.
     /// </param>
     /// <param name="options">
-    /// The transaction's options. <c>User</c> and <c>Asker</c> are ignored, and the client's login applies instead.
+    /// The transaction's options. <c>User</c> and <c>Asker</c> are ignored, and the client's credentials apply instead.
     /// </param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="TransactionRefusedException">
@@ -64,7 +65,10 @@ public sealed class SqlTransaction : IAsyncDisposable
         return RemoteTransaction.BeginAsync(query, write, options ?? new SqlTransactionOptions(), cancellation);
     }
 
-    /// <summary>Runs statements in the transaction: any that a request may contain, and savepoints.</summary>
+    /// <summary>
+    /// Runs statements in the transaction. All statements that a write request may contain are allowed, as are
+    /// savepoints.
+    /// </summary>
     /// <param name="request">
     /// The statements. The request's user, step budget and result size limit are ignored. The result is limited to
     /// 64 MiB, or 16 MiB in a remote transaction.
@@ -72,11 +76,12 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <param name="cancellation">Cancels the wait, but not statements that have started.</param>
     /// <returns>The results. If <see cref="SqlAnswer.Refusal"/> isn't null, the transaction was rolled back.</returns>
     /// <exception cref="TransactionConflictException">
-    /// The transaction's copy of the database is no longer available. Retry the transaction.
+    /// The transaction's copy of the database has become unavailable. Retry the transaction.
     /// </exception>
     /// <exception cref="TransactionRefusedException">
-    /// The transaction had already ended, or this request was refused, for example because it wrote in a read-only
-    /// transaction. The message gives the reason, and <see cref="IsOpen"/> indicates whether it is still open.
+    /// The transaction had already ended, or this request was rejected, for example because it wrote in a read-only
+    /// transaction. The message gives the reason, and <see cref="IsOpen"/> indicates whether the transaction is still
+    /// open.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public ValueTask<SqlAnswer> ExecuteAsync(SqlRequest request, CancellationToken cancellation = default)
@@ -127,7 +132,7 @@ public sealed class SqlTransaction : IAsyncDisposable
 
     /// <summary>Commits the transaction.</summary>
     /// <param name="options">
-    /// The timeout and session. Without a session, the commit is resent if its response is lost. A remote transaction
+    /// The timeout and session. Without a session, the commit is resent if the response is lost. A remote transaction
     /// ignores these options and uses those of its write delegate.
     /// </param>
     /// <param name="cancellation">Cancels the wait, but not the commit.</param>
@@ -135,14 +140,14 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// The commit's log index, or <see cref="BeganAt"/> if the transaction wrote nothing and so had nothing to commit.
     /// </returns>
     /// <exception cref="TransactionConflictException">
-    /// Concurrent writes changed the results that the transaction saw. It had no effect. Retry it.
+    /// Concurrent writes changed the results that the transaction saw. Nothing was applied. Retry the transaction.
     /// </exception>
     /// <exception cref="TransactionRefusedException">
-    /// The commit was rejected, for example for a foreign key violation. The transaction had no effect.
-    /// <see cref="IsOpen"/> indicates whether it is still open.
+    /// The commit was rejected, for example for a foreign key violation. Nothing was applied. <see cref="IsOpen"/>
+    /// indicates whether the transaction is still open.
     /// </exception>
     /// <exception cref="RejectedException">
-    /// The commit didn't take effect and never will, for example because there is no leader.
+    /// The commit wasn't applied and never will be, for example because the cluster has no leader.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">
     /// The commit may or may not take effect. Use <c>GraftGroup.ResolveAsync</c> to find out.
@@ -160,13 +165,13 @@ public sealed class SqlTransaction : IAsyncDisposable
     public ValueTask DisposeAsync() => RollbackAsync();
 
     /// <exception cref="TransactionRefusedException">
-    /// The transaction has ended without the caller ending it.
+    /// The transaction was aborted, rather than ended by the caller.
     /// </exception>
     internal void ThrowIfBroken()
     {
-        if (_host.WhyBroken is { } why)
+        if (_host.WhyBroken is { } failure)
         {
-            throw TransactionRefusedException.Of(why);
+            throw TransactionRefusedException.Of(failure);
         }
     }
 }

@@ -3,7 +3,7 @@ namespace Graft.Sqlite;
 /// <summary>The options of an interactive transaction.</summary>
 public sealed record SqlTransactionOptions
 {
-    /// <summary>The upper limit on any transaction's lifetime, regardless of its options.</summary>
+    /// <summary>The upper limit on any transaction's lifetime, regardless of <see cref="LifeMax"/>.</summary>
     public static readonly TimeSpan LifeCeiling = TimeSpan.FromMinutes(10);
 
     /// <summary>
@@ -11,7 +11,7 @@ public sealed record SqlTransactionOptions
     /// </summary>
     public string? User { get; init; }
 
-    /// <summary>The client that is authorized at the commit's log position; null if none has to be.</summary>
+    /// <summary>The client to authorize at the commit's log position; null if no authorization is needed.</summary>
     internal CommandSender? Sender { get; init; }
 
     /// <summary>
@@ -20,23 +20,25 @@ public sealed record SqlTransactionOptions
     /// </summary>
     public (string User, string Address)? Asker { get; init; }
 
-    /// <summary>Whether the transaction is read-only. A statement that writes then ends it with an error.</summary>
+    /// <summary>
+    /// Whether the transaction is read-only. If so, a statement that writes aborts the transaction with an error.
+    /// </summary>
     public bool IsReadOnly { get; init; }
 
     /// <summary>
     /// Whether to disable foreign key enforcement within the transaction, like <c>PRAGMA foreign_keys=OFF</c>. Any
-    /// violations that it causes still prevent the commit.
+    /// violations that the transaction causes still prevent the commit.
     /// </summary>
     public bool ForeignKeysOff { get; init; }
 
     /// <summary>
     /// The total step budget of all the transaction's statements, as in <see cref="SqlRequest.StepBudget"/>. Every node
-    /// reruns them at commit.
+    /// reruns the statements at commit.
     /// </summary>
     public long StepBudget { get; init; } = SqlRequest.DefaultStepBudget;
 
     /// <summary>
-    /// The idle timeout. The transaction is rolled back if it waits longer than this for its next statement.
+    /// The idle timeout. The transaction is rolled back if no statement arrives for this long.
     /// </summary>
     public TimeSpan IdleMax { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -45,18 +47,19 @@ public sealed record SqlTransactionOptions
 
     /// <summary>
     /// Whether the transaction begins with its first request, like <c>BEGIN</c> in SQLite, and sees everything
-    /// committed before that. For a remote client this saves a call, and an unused transaction costs none. On a node it
-    /// makes no difference.
+    /// committed before that. For a remote client this saves a call, and an unused transaction needs no calls at all.
+    /// The option has no effect on a transaction that is begun in a node's own process.
     /// </summary>
     public bool IsDeferred { get; init; }
 
     /// <summary>
-    /// Whether a remote client submits the commit under its own login, so that the command doesn't name the account.
+    /// Whether a remote client submits the commit with its own credentials, so that the command doesn't name the
+    /// account.
     /// </summary>
     internal bool IsCommittedElsewhere { get; init; }
 
     /// <summary>
-    /// Returns whether a statement may run on the calling thread, however long it takes. Null means never.
+    /// Returns whether a statement may block the calling thread for any length of time. Null means never.
     /// </summary>
     internal Func<bool>? MayHoldThread { get; init; }
 }

@@ -1,8 +1,9 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Thrown when a transaction can't commit because concurrent writes changed the results that it saw. The transaction
-/// had no effect, so retry it from the beginning. <c>SqliteDatabase.InTransactionAsync</c> does that automatically.
+/// Thrown when a transaction can't commit because concurrent writes changed the results that it saw. Nothing was
+/// applied, so retry the transaction from the beginning. <c>SqliteDatabase.InTransactionAsync</c> retries
+/// automatically.
 /// </summary>
 public sealed class TransactionConflictException : TransactionRefusedException
 {

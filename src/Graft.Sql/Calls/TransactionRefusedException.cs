@@ -14,7 +14,7 @@ public class TransactionRefusedException : RejectedException
     /// <summary>The reason, as a SQLite error.</summary>
     public SqlFailure Failure { get; }
 
-    /// <summary>The error for using a transaction after the caller has ended it.</summary>
+    /// <summary>The error for using a transaction that was already committed or rolled back.</summary>
     internal static SqlFailure Ended { get; } =
         new(SqlFailure.OfRequest, ResultCode.Error, "the transaction has ended");
 

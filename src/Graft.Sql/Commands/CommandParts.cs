@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Splits a command that exceeds the maximum log entry size into several: an announcement, the parts, and a final
-/// command that applies it as if it had arrived whole (docs/internals/sqlite.md, section 11).
+/// command that applies the reassembled original (docs/internals/sqlite.md, section 11).
 /// </summary>
 internal static class CommandParts
 {
@@ -26,20 +26,20 @@ internal static class CommandParts
         Encode(SqlCommandKind.PartsBegin, writer => writer.WriteNumber(size));
 
     /// <summary>Encodes a part.</summary>
-    /// <param name="place">The log index of the announcement, which identifies the command.</param>
+    /// <param name="beginIndex">The log index of the announcement, which identifies the command.</param>
     /// <param name="number">The part's zero-based number.</param>
     /// <param name="bytes">The part's data.</param>
-    internal static byte[] EncodePart(LogIndex place, int number, ReadOnlySpan<byte> bytes)
+    internal static byte[] EncodePart(LogIndex beginIndex, int number, ReadOnlySpan<byte> bytes)
     {
         using SqlByteWriter writer = Begin(SqlCommandKind.Part);
-        writer.WriteNumber((long)place.Value);
+        writer.WriteNumber((long)beginIndex.Value);
         writer.WriteNumber(number);
         writer.WriteBlob(bytes);
         return writer.Written.ToArray();
     }
 
-    internal static byte[] EncodeEnd(LogIndex place) =>
-        Encode(SqlCommandKind.PartsEnd, writer => writer.WriteNumber((long)place.Value));
+    internal static byte[] EncodeEnd(LogIndex beginIndex) =>
+        Encode(SqlCommandKind.PartsEnd, writer => writer.WriteNumber((long)beginIndex.Value));
 
     /// <exception cref="SqlFormatException">The data is malformed.</exception>
     internal static int ReadBegin(ReadOnlyMemory<byte> body)

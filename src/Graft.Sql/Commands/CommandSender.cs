@@ -3,32 +3,32 @@ using Graft.Network;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Identifies the client whose command a node accepted. It precedes the command in the log, so that every node
-/// authorizes the command against the accounts at that log position (docs/internals/security.md, section 6).
+/// Identifies the client whose command a node accepted. The sender is prefixed to the command in the log, so that every
+/// node authorizes the command against the accounts at that log position (docs/internals/security.md, section 6).
 /// </summary>
 /// <param name="Kind">How the client authenticated.</param>
 /// <param name="User">The account name; empty for <see cref="SenderKind.Anonymous"/>.</param>
 /// <param name="CredentialId">The token's id, or the password's salt, which changes with the password.</param>
 /// <param name="HasFullAccess">
-/// The accepting node believed that the account may read and write everything, so the command's statements are not
-/// checked individually.
+/// Whether the accepting node believed that the account may read and write everything. If so, the command's statements
+/// are not checked individually.
 /// </param>
 internal sealed record CommandSender(SenderKind Kind, string User, string CredentialId, bool HasFullAccess)
 {
-    /// <summary>A client that was accepted without a login because the node knew of no accounts.</summary>
+    /// <summary>A client that was accepted without credentials because the node knew of no accounts.</summary>
     internal static CommandSender Anonymous { get; } = new(SenderKind.Anonymous, "", "", HasFullAccess: true);
 
-    /// <summary>Creates the sender for an account that logged in with a password or a token.</summary>
+    /// <summary>Creates the sender for an account that authenticated with a password or a token.</summary>
     internal static CommandSender Of(string user, AccountRights rights, Login login, Verifier verifier) =>
         login.Kind == LoginKind.Token
             ? new CommandSender(SenderKind.Token, user, login.Name, rights.IsFull)
             : new CommandSender(SenderKind.Password, user, IdOf(verifier), rights.IsFull);
 
-    /// <summary>Returns whether a command starts with a sender, valid or not.</summary>
+    /// <summary>Returns whether a command starts with a sender prefix, valid or not.</summary>
     internal static bool IsPresent(ReadOnlySpan<byte> command) =>
         command is [SqlFormat.Version, (byte)SqlCommandKind.Sender, ..];
 
-    /// <summary>Returns the command without its sender. Malformed input is returned unchanged.</summary>
+    /// <summary>Returns the command without the sender prefix. Malformed input is returned unchanged.</summary>
     internal static ReadOnlyMemory<byte> Strip(ReadOnlyMemory<byte> command)
     {
         if (!IsPresent(command.Span))
@@ -66,7 +66,7 @@ internal sealed record CommandSender(SenderKind Kind, string User, string Creden
         return sender;
     }
 
-    /// <summary>Returns a copy of the command with this sender in front.</summary>
+    /// <summary>Returns a copy of the command with this sender as a prefix.</summary>
     internal byte[] Wrap(ReadOnlySpan<byte> command)
     {
         using var writer = new SqlByteWriter();
@@ -86,7 +86,7 @@ internal sealed record CommandSender(SenderKind Kind, string User, string Creden
     /// <summary>Checks that the assumptions under which a node accepted the command still hold.</summary>
     /// <remarks>The result is replicated. Token expiry depends on a clock, so the accepting node checks it.</remarks>
     /// <param name="accounts">The accounts at the command's log position.</param>
-    /// <param name="command">The command without its sender.</param>
+    /// <param name="command">The command without the sender prefix.</param>
     /// <returns>The error message, or null if the command is authorized.</returns>
     internal string? Authorize(AccountList accounts, ReadOnlySpan<byte> command)
     {

@@ -17,8 +17,8 @@ internal sealed record Fingerprint(string Value, string Description)
     private const int Digits = 32;
 
     /// <summary>
-    /// Whether the engine enforces foreign keys. Read from the description, because a node must know this even for
-    /// engines it doesn't have.
+    /// Whether the engine enforces foreign keys. Parsed from the description, because a node must know this even for
+    /// engines that aren't installed locally.
     /// </summary>
     internal bool EnforcesForeignKeys => !Description.Contains(KeysNotEnforced, StringComparison.Ordinal);
 

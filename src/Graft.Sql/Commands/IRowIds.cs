@@ -1,10 +1,12 @@
 namespace Graft.Sqlite;
 
-/// <summary>Allocates rowids for an open transaction. Dispose it once the transaction's outcome is known.</summary>
+/// <summary>
+/// Allocates rowids for an open transaction. Dispose the allocator once the transaction's outcome is known.
+/// </summary>
 internal interface IRowIds : IDisposable
 {
     /// <summary>Allocates the next rowid for a table.</summary>
     /// <param name="table">The table.</param>
-    /// <param name="highest">The highest rowid that the transaction sees in it.</param>
+    /// <param name="highest">The highest rowid that the transaction sees in the table.</param>
     long Next(string table, long highest);
 }

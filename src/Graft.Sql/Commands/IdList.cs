@@ -39,7 +39,7 @@ internal sealed class IdList
     internal void Rewind() => (_next, _taken) = (0, 0);
 
     /// <summary>Returns the next rowid.</summary>
-    /// <returns>Null if there is none, or it belongs to another table.</returns>
+    /// <returns>Null if no rowids are left, or the next one belongs to another table.</returns>
     internal long? Take(string table)
     {
         if (_next == _runs.Count || _runs[_next].Table != table)

@@ -8,6 +8,8 @@ namespace Graft.Sqlite;
 /// <param name="Count">The number of rowids.</param>
 internal readonly record struct IdRun(string Table, long First, long Count)
 {
-    /// <summary>Lets SQLite choose the rowid when the call is rerun. The client never saw one.</summary>
+    /// <summary>
+    /// Lets SQLite choose the rowid when the call is rerun, because the client never saw a rowid for the row.
+    /// </summary>
     internal const long ChosenBySqlite = 0;
 }

@@ -1,6 +1,8 @@
 namespace Graft.Sqlite;
 
-/// <summary>The user and address that a query runs for, by which read connections are shared fairly.</summary>
+/// <summary>
+/// The user and address that a query runs for. A node shares read connections fairly among principals.
+/// </summary>
 /// <param name="User">The user. All unauthenticated clients share one name.</param>
 /// <param name="Place">The client's address or address prefix.</param>
 internal readonly record struct QueryPrincipal(string User, string Place)

@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>A query in the form that a read connection runs.</summary>
-/// <param name="Asker">The user and address, by which read connections are shared fairly.</param>
-/// <param name="User">The account whose permissions apply, or null if it may read everything.</param>
+/// <param name="Asker">The principal, which is used to share read connections fairly.</param>
+/// <param name="User">The account whose permissions apply, or null if the query may read everything.</param>
 /// <param name="Head">The query's limits.</param>
 /// <param name="Items">
 /// The statements, encoded for <see cref="SqlItemReader"/>. Local queries are encoded too, because SQLite needs UTF-8

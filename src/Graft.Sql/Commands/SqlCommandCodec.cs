@@ -8,8 +8,8 @@ internal static class SqlCommandCodec
     private const long UnitsMax = long.MaxValue / SqlFormat.StepsPerUnit;
 
     /// <summary>
-    /// Encodes a request as a statements command, or as <see cref="SqlCommandKind.Vacuum"/> if that is its only
-    /// statement.
+    /// Encodes a request as a statements command, or as <see cref="SqlCommandKind.Vacuum"/> if the only statement is
+    /// <c>VACUUM</c>.
     /// </summary>
     internal static byte[] Encode(SqlRequest request)
     {
@@ -23,7 +23,7 @@ internal static class SqlCommandCodec
             + (isVacuum ? 2 : 3 + SqlByteWriter.SizeOf(units) + SqlByteWriter.SizeOf(request.AnswerBytesMax));
         size = isVacuum ? size : checked(size + SqlItems.SizeOf(request.Statements, request.ExpectsRowCounts));
 
-        // Sized exactly, so the command is written once into the array that holds it until it reaches the log.
+        // The array is sized exactly, so the command isn't copied again before it reaches the log.
         using var writer = new SqlByteWriter(size);
         if (request.User is { } user)
         {
@@ -70,7 +70,7 @@ internal static class SqlCommandCodec
 
     /// <summary>Encodes a command that sets the cluster's time zone.</summary>
     /// <param name="zone">The new time zone.</param>
-    /// <param name="isFirst">Whether to apply it only if the cluster has no time zone yet.</param>
+    /// <param name="isFirst">Whether to apply the command only if the cluster has no time zone yet.</param>
     internal static byte[] Encode(SqlTimeZone zone, bool isFirst)
     {
         using var writer = new SqlByteWriter();
@@ -110,7 +110,7 @@ internal static class SqlCommandCodec
         writer.WriteText(user);
     }
 
-    /// <summary>Splits a <see cref="SqlCommandKind.As"/> command into its user and the inner command.</summary>
+    /// <summary>Splits a <see cref="SqlCommandKind.As"/> command into the user and the inner command.</summary>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static string ReadAs(ReadOnlyMemory<byte> body, out ReadOnlyMemory<byte> command)
     {
@@ -130,7 +130,8 @@ internal static class SqlCommandCodec
 
     /// <summary>Encodes a command that switches the cluster to another engine.</summary>
     /// <param name="inForce">
-    /// The fingerprint of the current engine. If that has changed when the command is applied, it has no effect.
+    /// The fingerprint of the current engine. If the engine has changed by the time the command is applied, the command
+    /// has no effect.
     /// </param>
     /// <param name="next">The new engine.</param>
     internal static byte[] EncodeRenewal(string inForce, Fingerprint next) =>
@@ -177,7 +178,8 @@ internal static class SqlCommandCodec
         if (kind < (byte)SqlCommandKind.Statements || kind > (byte)last)
         {
             throw new SqlFormatException(
-                $"Expected a command of a kind from {(byte)SqlCommandKind.Statements} to {(byte)last}, found kind {kind}.",
+                $"Expected a command of a kind from {(byte)SqlCommandKind.Statements} to {(byte)last}, "
+                    + $"found kind {kind}.",
                 isUnknown: true
             );
         }
@@ -210,7 +212,7 @@ internal static class SqlCommandCodec
     /// <param name="items">A reader for the command's items, which references the body.</param>
     /// <param name="answerBytesMax">A cap on the result size limit in the command.</param>
     /// <param name="takesRowCounts">
-    /// Whether items may specify expected row counts. If false, a command that does is malformed.
+    /// Whether items may specify expected row counts. If false, a command with expected row counts is malformed.
     /// </param>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static SqlCommandHead ReadHead(
@@ -286,8 +288,8 @@ internal static class SqlCommandCodec
             SqlCommandKind kind = ReadKind(CommandSender.Strip(command), out ReadOnlyMemory<byte> body);
             if (kind == SqlCommandKind.As)
             {
-                // Unwrap only one level, as the apply path does. Recursing through as many as fit in a command could
-                // overflow the stack.
+                // Unwrap only one level, as the apply path does. Recursing through all the levels that fit in a command
+                // could overflow the stack.
                 ReadAs(body, out ReadOnlyMemory<byte> inner);
                 kind = ReadKind(inner, out body);
                 if (kind is not (SqlCommandKind.Statements or SqlCommandKind.Transaction))

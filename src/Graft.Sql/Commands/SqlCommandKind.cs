@@ -8,6 +8,8 @@ internal enum SqlCommandKind : byte
     LoadBegin = 3,
     LoadPiece = 4,
     LoadEnd = 5,
+
+    /// <summary>Proposes the cluster's initial SQL engine.</summary>
     Agree = 6,
 
     /// <summary>Changes accounts.</summary>
@@ -40,7 +42,7 @@ internal enum SqlCommandKind : byte
     TimeZone = 15,
 
     /// <summary>
-    /// Commits an interactive transaction. Contains its calls and digests of the results that they returned.
+    /// Commits an interactive transaction. Contains the transaction's calls and digests of their results.
     /// </summary>
     Transaction = 16,
 
@@ -48,8 +50,8 @@ internal enum SqlCommandKind : byte
     DropTableCascade = 17,
 
     /// <summary>
-    /// Another command, preceded by the client that sent it (<see cref="CommandSender"/>). This prefix is removed
-    /// before the kind is read, so its value is outside the range of the other kinds.
+    /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is
+    /// removed before the kind is read, so the value is outside the range of the other kinds.
     /// </summary>
     Sender = 64,
 }

@@ -1,7 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Iterates over the items of a command or query without allocating. SQL texts and values are slices of its memory.
+/// Iterates over the items of a command or query without allocating. An item is a SQL text and its parameters. Texts
+/// and values are returned as slices of the input.
 /// </summary>
 /// <remarks>
 /// Malformed data may be detected only after earlier items were returned. A caller that executes items while reading
@@ -68,8 +69,8 @@ internal ref struct SqlItemReader
     }
 
     /// <summary>Reads the current item's next parameter.</summary>
-    /// <param name="name">Its name without the prefix character, or empty if it is positional.</param>
-    /// <param name="value">Its value.</param>
+    /// <param name="name">The name without the prefix character, or empty for a positional parameter.</param>
+    /// <param name="value">The parameter's value.</param>
     /// <returns>False after the last parameter.</returns>
     /// <exception cref="SqlFormatException">The data is malformed.</exception>
     internal bool ReadParameter(out ReadOnlyMemory<byte> name, out SqlValue value)

@@ -11,10 +11,10 @@ internal static class SqlItems
     internal static int SizeOf(IReadOnlyList<SqlStatement> statements, bool hasRowCounts = false)
     {
         int size = SqlByteWriter.SizeOf(statements.Count);
-        SqlStatement? before = null;
+        SqlStatement? previous = null;
         foreach (SqlStatement statement in statements)
         {
-            size = checked(size + SqlByteWriter.SizeOfBlob(NewText(statement, ref before)?.TextBytes ?? 0));
+            size = checked(size + SqlByteWriter.SizeOfBlob(NewText(statement, ref previous)?.TextBytes ?? 0));
             size +=
                 (hasRowCounts ? SqlByteWriter.SizeOf(NumberOf(statement.ExpectedRowCount)) : 0)
                 + SqlByteWriter.SizeOf(statement.Parameters.Count);
@@ -33,10 +33,10 @@ internal static class SqlItems
     internal static void Write(SqlByteWriter writer, IReadOnlyList<SqlStatement> statements, bool hasRowCounts = false)
     {
         writer.WriteNumber(statements.Count);
-        SqlStatement? before = null;
+        SqlStatement? previous = null;
         foreach (SqlStatement statement in statements)
         {
-            if (NewText(statement, ref before) is { } text)
+            if (NewText(statement, ref previous) is { } text)
             {
                 text.WriteText(writer);
             }
@@ -86,13 +86,13 @@ internal static class SqlItems
 
     private static long NumberOf(long? expected) => expected is { } count ? checked(count + 1) : 0;
 
-    // Returns null if the previous item has the same text. An empty text would read as a repeat, so it is replaced by a
-    // space, which contains no statement either.
-    private static SqlStatement? NewText(SqlStatement statement, ref SqlStatement? before)
+    // Returns null if the previous item has the same text. An empty text would be decoded as a repeat, so it is
+    // replaced by a space, which contains no statement either.
+    private static SqlStatement? NewText(SqlStatement statement, ref SqlStatement? previous)
     {
-        SqlStatement text = before is not null && statement.TextBytes == 0 ? Blank : statement;
-        bool isRepeated = before?.HasTextOf(text) == true;
-        before = text;
+        SqlStatement text = previous is not null && statement.TextBytes == 0 ? Blank : statement;
+        bool isRepeated = previous?.HasTextOf(text) == true;
+        previous = text;
         return isRepeated ? null : text;
     }
 }

@@ -7,20 +7,22 @@ namespace Graft.Sqlite;
 public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
 {
     /// <summary>
-    /// The upper limit on any query's run time, regardless of its settings. A running query occupies a read connection
-    /// and pins the WAL frames that it reads.
+    /// The upper limit on any query's run time, regardless of <see cref="TimeMax"/>. A running query occupies a read
+    /// connection and pins the WAL frames that it reads.
     /// </summary>
     public static readonly TimeSpan TimeCeiling = TimeSpan.FromMinutes(10);
 
-    /// <summary>The upper limit on any query's result size, in bytes, regardless of its settings.</summary>
+    /// <summary>
+    /// The upper limit on any query's result size, in bytes, regardless of <see cref="AnswerBytesMax"/>.
+    /// </summary>
     public const int AnswerBytesCeiling = 64 * 1024 * 1024;
 
     /// <summary>The user whose permissions apply, or null to allow reading everything.</summary>
     public string? User { get; init; }
 
     /// <summary>
-    /// The user and address that the query runs for. A node shares its read connections fairly by these, so that one
-    /// user's queries don't block others. Grants no permissions. Null for the process's own queries.
+    /// The user and address that the query runs for. A node shares read connections fairly among users and addresses,
+    /// so that one user's queries don't block others. Grants no permissions. Null for the process's own queries.
     /// </summary>
     public (string User, string Address)? Asker { get; init; }
 

@@ -53,7 +53,7 @@ internal static class SqlQueryCodec
     }
 
     /// <summary>Prepares an in-process query for a read connection.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">A limit is below its allowed minimum.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A limit is below the allowed minimum.</exception>
     /// <exception cref="ArgumentException">A statement has an expected row count.</exception>
     internal static ReaderQuery ForReader(SqlQuery query)
     {
@@ -125,7 +125,7 @@ internal static class SqlQueryCodec
 
         var reader = new SqlByteReader(query[2..]);
         asker = new QueryPrincipal(
-            reader.ReadText("the length of a name"),
+            reader.ReadText("the length of a username"),
             reader.ReadText("the length of an address")
         );
         return query[^reader.Remaining..];
@@ -144,7 +144,7 @@ internal static class SqlQueryCodec
         }
 
         var reader = new SqlByteReader(query[2..]);
-        user = reader.ReadText("the length of a name");
+        user = reader.ReadText("the length of a username");
         return query[^reader.Remaining..];
     }
 
@@ -177,14 +177,14 @@ internal static class SqlQueryCodec
         int flags = reader.ReadByte("the flags of a query");
         if ((flags & ~SqlFormat.BindStrictly) != 0)
         {
-            throw new SqlFormatException($"Expected the flags of a query, found 0x{flags:x2}.");
+            throw new SqlFormatException($"Expected valid query flags, found 0x{flags:x2}.");
         }
 
         return new SqlQueryHead(
             flags != 0,
-            TimeSpan.FromMilliseconds(reader.ReadNumber("a limit of time", 1, MillisecondsMax), 0),
-            (int)reader.ReadNumber("a limit for rows", 1, int.MaxValue),
-            (int)reader.ReadNumber("a limit for the answer", SqlFormat.AnswerBytesMin, int.MaxValue)
+            TimeSpan.FromMilliseconds(reader.ReadNumber("a time limit", 1, MillisecondsMax), 0),
+            (int)reader.ReadNumber("a row limit", 1, int.MaxValue),
+            (int)reader.ReadNumber("a result size limit", SqlFormat.AnswerBytesMin, int.MaxValue)
         );
     }
 
@@ -196,7 +196,10 @@ internal static class SqlQueryCodec
         SqlFormat.CheckAtLeast(query.AnswerBytesMax, SqlFormat.AnswerBytesMin);
         if (query.Statements.Any(static statement => statement.ExpectedRowCount is not null))
         {
-            throw new ArgumentException("A query can't expect a number of rows; send it as a write.", nameof(query));
+            throw new ArgumentException(
+                "A query must not specify ExpectedRowCount. Send the statement as a write instead.",
+                nameof(query)
+            );
         }
     }
 }

@@ -11,8 +11,8 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     public const long DefaultStepBudget = 10_000_000;
 
     /// <summary>
-    /// The upper limit on any request's step budget. A long request blocks every node, and does so again at each
-    /// replay.
+    /// The upper limit on any request's step budget. A long-running request blocks writes on every node, and blocks
+    /// them again whenever the log is replayed.
     /// </summary>
     public const long StepBudgetMax = 100_000_000;
 
@@ -20,12 +20,13 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     public const int DefaultAnswerBytesMax = 256 * 1024;
 
     /// <summary>
-    /// The user whose permissions apply, as of the request's log position, or null for full access. Set it for accounts
-    /// without full access (see <see cref="AccountRights.IsFull"/>), whose statements are then checked one by one.
+    /// The user whose permissions apply, as of the request's log position, or null for full access. Set this property
+    /// for accounts without full access (see <see cref="AccountRights.IsFull"/>), whose statements are then checked one
+    /// by one.
     /// </summary>
     public string? User { get; init; }
 
-    /// <summary>The client that a server accepted the request from; null if it needs no authorization.</summary>
+    /// <summary>The client that a server accepted the request from; null if no authorization is needed.</summary>
     internal CommandSender? Sender { get; init; }
 
     /// <summary>
@@ -39,15 +40,15 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     }
 
     /// <summary>
-    /// Whether a parameter that no statement uses is an error. Otherwise it is ignored, as in rqlite.
+    /// Whether a parameter that no statement uses is an error. Otherwise unused parameters are ignored, as in rqlite.
     /// </summary>
     public bool BindStrictly { get; init; }
 
     /// <summary>
     /// The total number of SQLite virtual machine steps that the statements may use. Must be at least 1,000, is rounded
-    /// up to a multiple of 1,000, and is capped at <see cref="StepBudgetMax"/>. It replaces a time limit, which each
-    /// node would reach at a different point. A step with values over 4 KiB counts several times, and long SQL texts,
-    /// deeply nested views and schema changes also cost steps.
+    /// up to a multiple of 1,000, and is capped at <see cref="StepBudgetMax"/>. The budget replaces a time limit, which
+    /// each node would reach at a different point. A step with values over 4 KiB counts several times, and long SQL
+    /// texts, deeply nested views and schema changes also cost steps.
     /// </summary>
     public long StepBudget { get; init; } = DefaultStepBudget;
 

@@ -28,9 +28,9 @@ public sealed record SqlStatement(string Sql, IReadOnlyList<SqlParameter> Parame
     } = Sql;
 
     /// <summary>
-    /// The number of rows that each statement in the text must change, or return if it returns rows. Null accepts any
-    /// number. A mismatch rolls back the whole request and is reported as <see cref="SqlFailure.RowCountMismatch"/>.
-    /// Supported only in writes and interactive transactions.
+    /// The number of rows that each statement in the text must change or, for a statement that returns rows, must
+    /// return. Null accepts any number. A mismatch rolls back the whole request and is reported as
+    /// <see cref="SqlFailure.RowCountMismatch"/>. Supported only in writes and interactive transactions.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public long? ExpectedRowCount

@@ -10,25 +10,25 @@ public static class SqlWire
 {
     /// <summary>Encodes a request as a command for a write.</summary>
     /// <param name="request">
-    /// The request. If its only statement is <c>VACUUM</c>, it becomes a special command that runs outside any
+    /// The request. A request whose only statement is <c>VACUUM</c> becomes a special command that runs outside any
     /// transaction.
     /// </param>
     /// <returns>
-    /// The command. If it exceeds the node's <c>NodeOptions.CommandBytesMax</c>, it must be sent with
+    /// The command. A command that exceeds the node's <c>NodeOptions.CommandBytesMax</c> must be sent with
     /// <see cref="SqlParts"/>.
     /// </returns>
-    /// <exception cref="ArgumentOutOfRangeException">A budget or limit is below its allowed minimum.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A budget or limit is below the allowed minimum.</exception>
     public static byte[] Encode(SqlRequest request) => SqlCommandCodec.Encode(request);
 
     /// <summary>Encodes a query for a read.</summary>
-    /// <param name="query">The query. Its time limit is rounded up to milliseconds.</param>
-    /// <exception cref="ArgumentOutOfRangeException">A limit is below its allowed minimum.</exception>
+    /// <param name="query">The query. The time limit is rounded up to milliseconds.</param>
+    /// <exception cref="ArgumentOutOfRangeException">A limit is below the allowed minimum.</exception>
     /// <exception cref="ArgumentException">A statement has an expected row count.</exception>
     public static byte[] Encode(SqlQuery query) => SqlQueryCodec.Encode(query);
 
     /// <summary>
     /// Encodes an account change as a command for a write. Decode the result with <see cref="DecodeAnswer"/>. If the
-    /// change was rejected, the result's refusal gives the reason.
+    /// change was rejected, <see cref="SqlAnswer.Refusal"/> gives the reason.
     /// </summary>
     public static byte[] Encode(AccountChange change)
     {
@@ -37,11 +37,12 @@ public static class SqlWire
     }
 
     /// <summary>
-    /// Encodes a command that sets the cluster's time zone. It applies to all later statements and doesn't change
-    /// stored values.
+    /// Encodes a command that sets the cluster's time zone. The time zone applies to all later statements and doesn't
+    /// change stored values.
     /// </summary>
     /// <remarks>
-    /// Send it only if all members support it, which is the case if <c>SqliteStateMachine.TimeZone</c> isn't null.
+    /// Send this command only if all members support it, which is the case if <c>SqliteStateMachine.TimeZone</c> isn't
+    /// null.
     /// </remarks>
     public static byte[] Encode(SqlTimeZone zone)
     {
@@ -50,8 +51,8 @@ public static class SqlWire
     }
 
     /// <summary>
-    /// Encodes a command that sets whether <c>DROP TABLE</c> runs foreign key actions. Its answer is a refusal until
-    /// all members run a release that has the setting.
+    /// Encodes a command that sets whether <c>DROP TABLE</c> runs foreign key actions. The command is rejected until
+    /// all members run a release that supports the setting.
     /// </summary>
     internal static byte[] EncodeDropTableCascade(bool isOn) =>
         [SqlFormat.Version, (byte)SqlCommandKind.DropTableCascade, isOn ? (byte)1 : (byte)0];
@@ -95,7 +96,8 @@ public static class SqlWire
     }
 
     /// <summary>
-    /// Whether a command takes an administrator: it changes accounts, a cluster setting, or the SQL engine.
+    /// Returns whether a command requires an administrator, because it changes accounts, a cluster setting, or the SQL
+    /// engine.
     /// </summary>
     public static bool IsForAdministrators(ReadOnlySpan<byte> command) =>
         ChangesAccounts(command)
@@ -117,13 +119,13 @@ public static class SqlWire
 
     /// <summary>
     /// Returns whether a query is a call of an interactive transaction (see <see cref="SqlTransaction"/>). Such a call
-    /// may write, so write permissions apply to it.
+    /// may write, so write permissions apply.
     /// </summary>
     public static bool IsQueryOfTransaction(ReadOnlySpan<byte> query) => SqlQueryCodec.IsForTransaction(query);
 
     /// <summary>
-    /// Wraps a client's command so that it runs with at most an account's permissions, whatever the command itself
-    /// specifies.
+    /// Wraps a client's command so that it runs with at most an account's permissions, regardless of the user that the
+    /// command specifies.
     /// </summary>
     public static byte[] CommandAs(string user, ReadOnlySpan<byte> command)
     {
@@ -141,11 +143,11 @@ public static class SqlWire
     }
 
     /// <summary>
-    /// Prefixes a query with the user and address it runs for, by which a node shares its read connections fairly.
+    /// Prefixes a query with the client's user and address, which a node uses to share read connections fairly.
     /// </summary>
     /// <param name="user">The user.</param>
     /// <param name="address">The client's address.</param>
-    /// <param name="query">The client's query. It is rejected if it has such a prefix of its own.</param>
+    /// <param name="query">The client's query. A query that already has such a prefix is rejected.</param>
     public static byte[] QueryFrom(string user, string address, ReadOnlySpan<byte> query)
     {
         using var writer = new SqlByteWriter();
@@ -153,9 +155,9 @@ public static class SqlWire
         return [.. writer.Written, .. query];
     }
 
-    /// <summary>Returns a command's result if it belongs to the given account.</summary>
+    /// <summary>Returns a command's result, provided that the result belongs to the given account.</summary>
     /// <remarks>
-    /// Reusing a session sequence number returns the original result, even if that was another user's.
+    /// Reusing a session sequence number returns the original result, even if another user sent the original command.
     /// </remarks>
     /// <returns>The result, or null if it belongs to another user.</returns>
     /// <exception cref="SqlFormatException">The bytes aren't a valid result.</exception>
@@ -167,7 +169,7 @@ public static class SqlWire
 
     /// <summary>Decodes the result of a request or query.</summary>
     /// <param name="answer">
-    /// The encoded result. Must not be modified afterwards, because the decoded values are slices of it.
+    /// The encoded result. Must not be modified afterwards, because the decoded values reference these bytes.
     /// </param>
     /// <exception cref="SqlFormatException">
     /// The bytes aren't a valid result, or have an unsupported version.
@@ -180,8 +182,8 @@ public static class SqlWire
     /// </summary>
     /// <param name="command">The command. May be any bytes.</param>
     /// <param name="parts">
-    /// For a multi-part request (see <see cref="SqlParts"/>), the log index that identifies it. Its first part carries
-    /// the step budget, and its final command runs it.
+    /// For a multi-part request (see <see cref="SqlParts"/>), the log index that identifies the request. The first part
+    /// contains the step budget, and the final command runs the request.
     /// </param>
     public static long StepBudgetOf(ReadOnlyMemory<byte> command, out LogIndex parts)
     {
@@ -271,33 +273,32 @@ public static class SqlWire
                 SqlCommandKind.Transaction => DescribeTransaction(body),
                 SqlCommandKind.As when SqlCommandCodec.ReadOwnKind(command, out body) == SqlCommandKind.Transaction =>
                     $"{DescribeTransaction(body)} (as an account)",
-                SqlCommandKind.LoadBegin => "a whole database, or a long text of SQL, begins to arrive",
-                SqlCommandKind.LoadPiece => "a piece of it",
-                SqlCommandKind.LoadRun => "the SQL that has arrived is run",
-                SqlCommandKind.PartsBegin => "a long request begins to arrive",
-                SqlCommandKind.Part => "a part of a long request",
-                SqlCommandKind.PartsEnd => "the long request that has arrived is run",
-                SqlCommandKind.LoadEnd => "the database that has arrived takes the place of all data",
-                SqlCommandKind.Agree => "a version of SQLite is agreed on",
-                SqlCommandKind.Offer => "a node says which SQLite it was started with",
-                SqlCommandKind.Renew => "another version of SQLite takes over",
-                SqlCommandKind.TimeZone =>
-                    $"local time is that of {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
-                        + (isFirst ? ", unless a time zone was set before" : ""),
+                SqlCommandKind.LoadBegin => "begin upload of a database or SQL script",
+                SqlCommandKind.LoadPiece => "upload chunk",
+                SqlCommandKind.LoadRun => "run uploaded SQL script",
+                SqlCommandKind.PartsBegin => "begin multi-part request",
+                SqlCommandKind.Part => "part of a multi-part request",
+                SqlCommandKind.PartsEnd => "run multi-part request",
+                SqlCommandKind.LoadEnd => "replace all data with the uploaded database",
+                SqlCommandKind.Agree => "set initial SQLite version",
+                SqlCommandKind.Offer => "announce a node's SQLite version",
+                SqlCommandKind.Renew => "switch SQLite version",
+                SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
+                    + (isFirst ? " unless already set" : ""),
                 SqlCommandKind.DropTableCascade =>
-                    $"drop-table-cascade is set to {(SqlCommandCodec.ReadDropTableCascade(body) ? "on" : "off")}",
-                _ => "users or tokens are changed",
+                    $"set drop-table-cascade to {(SqlCommandCodec.ReadDropTableCascade(body) ? "on" : "off")}",
+                _ => "change users or tokens",
             };
         }
-        catch (SqlFormatException unknown)
+        catch (SqlFormatException exception)
         {
-            return $"no command that is known here: {unknown.Message}";
+            return $"unknown or malformed command: {exception.Message}";
         }
     }
 
     /// <summary>
-    /// Returns the user whose permissions a command runs with. Null if it has full access or the bytes aren't a
-    /// command.
+    /// Returns the user whose permissions a command runs with. Null if the command has full access or the bytes aren't
+    /// a command.
     /// </summary>
     /// <param name="command">The command. May be any bytes.</param>
     internal static string? UserOf(ReadOnlyMemory<byte> command)

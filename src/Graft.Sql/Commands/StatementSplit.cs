@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Splits a SQL text into statements and assigns each the positional values it consumes.</summary>
+/// <summary>Splits a SQL text into statements and distributes the positional parameters among them.</summary>
 internal static class StatementSplit
 {
     internal static IReadOnlyList<SqlStatement> Split(SqlStatement text)
     {
         byte[] sql = Encoding.UTF8.GetBytes(text.Sql);
         var statements = new List<SqlStatement>();
-        SqlParameter[] all = [.. text.Parameters.Where(static value => value.Name is null)];
+        SqlParameter[] positional = [.. text.Parameters.Where(static value => value.Name is null)];
         SqlParameter[] named = [.. text.Parameters.Where(static value => value.Name is not null)];
         int taken = 0;
         int length;
@@ -27,10 +27,13 @@ internal static class StatementSplit
                 return [text];
             }
 
-            byte[] one = sql[at..(at + length)];
-            int count = taken == all.Length ? 0 : (int)Math.Clamp(PositionalIn(one), 0, all.Length - taken);
-            SqlParameter[] values = count == 0 ? named : [.. named, .. all.AsSpan(taken, count)];
-            SqlStatement statement = SqlStatement.FromUtf8(one, values);
+            byte[] statementSql = sql[at..(at + length)];
+            int count =
+                taken == positional.Length
+                    ? 0
+                    : (int)Math.Clamp(PositionalIn(statementSql), 0, positional.Length - taken);
+            SqlParameter[] values = count == 0 ? named : [.. named, .. positional.AsSpan(taken, count)];
+            SqlStatement statement = SqlStatement.FromUtf8(statementSql, values);
             taken += count;
             statements.Add(statement with { ExpectedRowCount = text.ExpectedRowCount });
         }

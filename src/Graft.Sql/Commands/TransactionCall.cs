@@ -8,16 +8,18 @@ namespace Graft.Sqlite;
 internal sealed class TransactionCall(ReadOnlyMemory<byte> body)
 {
     /// <summary>
-    /// The body to run. After its first run on the transaction's node, its SQL texts are rewritten to request rowids.
+    /// The body to run. After the first run on the originating node, the SQL texts are rewritten to request rowids from
+    /// Graft.
     /// </summary>
     internal ReadOnlyMemory<byte> Body { get; set; } = body;
 
     /// <summary>
-    /// The <c>EntryMeter</c> level that its values need. Only an optimization that avoids a second run.
+    /// The value level (see <c>EntryMeter</c>) that the call's values need. This is only an optimization that avoids a
+    /// second run.
     /// </summary>
     internal int Level { get; set; }
 
-    /// <summary>The rowids assigned to its rows.</summary>
+    /// <summary>The rowids assigned to the rows that the call inserts.</summary>
     internal IdList Ids { get; init; } = new();
 
     /// <summary>
@@ -26,7 +28,7 @@ internal sealed class TransactionCall(ReadOnlyMemory<byte> body)
     internal ReadOnlyMemory<byte> RecordedResults { get; set; }
 
     /// <summary>
-    /// The digest of its results (see <see cref="SqlAnswerWriter.Digest"/>), or null until it has run.
+    /// The digest of the call's results (see <see cref="SqlAnswerWriter.Digest"/>), or null until the call has run.
     /// </summary>
     internal UInt128? Digest { get; set; }
 }

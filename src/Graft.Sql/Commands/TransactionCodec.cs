@@ -17,7 +17,7 @@ internal static class TransactionCodec
     // The smallest call: an empty body's length, a level, a count of ids and a digest.
     private const int CallBytesMin = 3 + DigestBytes;
 
-    // The smallest run: an empty name's length, a rowid and a count.
+    // The smallest IdRun: an empty table name's length, a rowid and a count.
     private const int RunBytesMin = 2 + sizeof(long);
     private const long UnitsMax = SqlRequest.StepBudgetMax / SqlFormat.StepsPerUnit;
     private static readonly long TimeMin = DateTimeOffset.MinValue.ToUnixTimeMilliseconds();
@@ -34,8 +34,10 @@ internal static class TransactionCodec
 
         writer.Write(SqlFormat.Version);
         writer.Write((byte)SqlCommandKind.Transaction);
-        bool hasTold = calls.Any(static call => !call.RecordedResults.IsEmpty);
-        writer.Write((byte)((head.ForeignKeysOff ? ForeignKeysOff : 0) | (hasTold ? HasRecordedResults : 0)));
+        bool hasRecordedResults = calls.Any(static call => !call.RecordedResults.IsEmpty);
+        writer.Write(
+            (byte)((head.ForeignKeysOff ? ForeignKeysOff : 0) | (hasRecordedResults ? HasRecordedResults : 0))
+        );
         writer.WriteInt64(head.Time.ToUnixTimeMilliseconds());
         writer.WriteInt64(unchecked((long)head.Seed));
         writer.WriteNumber(Units(head.StepBudget));
@@ -52,7 +54,7 @@ internal static class TransactionCodec
                 writer.WriteNumber(run.Count);
             }
 
-            if (hasTold)
+            if (hasRecordedResults)
             {
                 writer.WriteBlob(call.RecordedResults.Span);
             }
@@ -71,13 +73,17 @@ internal static class TransactionCodec
     /// <summary>Decodes a transaction command.</summary>
     /// <param name="body">The bytes after the command's kind.</param>
     /// <param name="head">The settings shared by all calls.</param>
-    /// <param name="takesTold">
+    /// <param name="allowsRecordedResults">
     /// Whether calls may contain recorded function results (<c>SqlRules.TellsResults</c>).
     /// </param>
     /// <exception cref="SqlFormatException">The command or one of its calls is malformed.</exception>
-    internal static TransactionCall[] Read(ReadOnlyMemory<byte> body, out TransactionHead head, bool takesTold = true)
+    internal static TransactionCall[] Read(
+        ReadOnlyMemory<byte> body,
+        out TransactionHead head,
+        bool allowsRecordedResults = true
+    )
     {
-        SqlByteReader reader = ReadHead(body, takesTold, out head, out bool hasTold);
+        SqlByteReader reader = ReadHead(body, allowsRecordedResults, out head, out bool hasRecordedResults);
         var calls = new TransactionCall[reader.ReadCount("a count of calls", CallBytesMin)];
         for (int i = 0; i < calls.Length; i++)
         {
@@ -92,7 +98,7 @@ internal static class TransactionCodec
             {
                 Level = (int)reader.ReadNumber("the level of a call", 0, LevelMax),
                 Ids = ReadIds(ref reader),
-                RecordedResults = hasTold ? reader.ReadBlob("the length of what was told") : default,
+                RecordedResults = hasRecordedResults ? reader.ReadBlob("the length of what was told") : default,
                 Digest = reader.ReadDigest("the digest of a call"),
             };
         }
@@ -105,7 +111,7 @@ internal static class TransactionCodec
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static long ReadStepBudget(ReadOnlyMemory<byte> body)
     {
-        ReadHead(body, takesTold: true, out TransactionHead head, out _);
+        ReadHead(body, allowsRecordedResults: true, out TransactionHead head, out _);
         return head.StepBudget;
     }
 
@@ -131,15 +137,15 @@ internal static class TransactionCodec
 
     private static SqlByteReader ReadHead(
         ReadOnlyMemory<byte> body,
-        bool takesTold,
+        bool allowsRecordedResults,
         out TransactionHead head,
-        out bool hasTold
+        out bool hasRecordedResults
     )
     {
         var reader = new SqlByteReader(body);
         int flags = reader.ReadByte("the flags of a transaction");
-        hasTold = (flags & HasRecordedResults) != 0;
-        if ((flags & ~(ForeignKeysOff | (takesTold ? HasRecordedResults : 0))) != 0)
+        hasRecordedResults = (flags & HasRecordedResults) != 0;
+        if ((flags & ~(ForeignKeysOff | (allowsRecordedResults ? HasRecordedResults : 0))) != 0)
         {
             throw new SqlFormatException($"Expected the flags of a transaction, found 0x{flags:x2}.");
         }

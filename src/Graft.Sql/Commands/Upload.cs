@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>Describes a database or long SQL script that is replicated through the log in chunks.</summary>
-/// <param name="Hash">The SHA-256 of its content, which also identifies it.</param>
-/// <param name="Size">Its size in bytes.</param>
+/// <param name="Hash">The SHA-256 of the content, which also identifies the upload.</param>
+/// <param name="Size">The size in bytes.</param>
 /// <param name="LifetimeSeconds">The time allowed for the upload, by the log's clock.</param>
 internal readonly record struct Upload(ReadOnlyMemory<byte> Hash, long Size, long LifetimeSeconds)
 {
@@ -12,7 +12,8 @@ internal readonly record struct Upload(ReadOnlyMemory<byte> Hash, long Size, lon
     internal const int PieceBytes = 512 * 1024;
 
     /// <summary>
-    /// The maximum database size. While it replaces the old database, each node has three copies of it on disk.
+    /// The maximum database size. While an uploaded database replaces the old one, each node keeps three copies of the
+    /// upload on disk.
     /// </summary>
     internal const long SizeMax = 1L << 40;
 
@@ -40,7 +41,7 @@ internal readonly record struct Upload(ReadOnlyMemory<byte> Hash, long Size, lon
         return writer.Written.ToArray();
     }
 
-    /// <summary>Encodes the final command of a SQL script upload, which runs it.</summary>
+    /// <summary>Encodes the final command of a SQL script upload, which runs the script.</summary>
     internal static byte[] EncodeRun(ReadOnlySpan<byte> hash, long stepBudget)
     {
         using SqlByteWriter writer = Begin(SqlCommandKind.LoadRun, hash);

@@ -27,7 +27,7 @@ internal sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEquali
         || alternate.SequenceEqual(other)
         || (_foldsAll && alternate.Length == other.Length && SqlText.EqualsIgnoreCase(alternate, other));
 
-    // FNV-1a. Equals needs its exact comparison too, because Ascii.EqualsIgnoreCase is false for any non-ASCII input.
+    // FNV-1a. Equals also needs the exact comparison, because Ascii.EqualsIgnoreCase is false for any non-ASCII input.
     public int GetHashCode(ReadOnlySpan<byte> alternate)
     {
         uint hash = 2166136261;

@@ -6,7 +6,8 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Converts database identifiers to strings for building statements. SQLite allows names that aren't valid UTF-8. Each
-/// invalid byte becomes a lone surrogate, which valid UTF-8 never produces, and <see cref="Bytes"/> converts it back.
+/// invalid byte becomes a lone surrogate, which valid UTF-8 never produces, and <see cref="Bytes"/> restores the
+/// original byte.
 /// </summary>
 internal static class NameText
 {

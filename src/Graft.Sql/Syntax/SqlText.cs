@@ -68,7 +68,7 @@ internal static class SqlText
         return false;
     }
 
-    // Compares like SQLite. Ascii.EqualsIgnoreCase won't do, because it returns false for any non-ASCII input.
+    // Compares like SQLite. Ascii.EqualsIgnoreCase is unsuitable, because it returns false for any non-ASCII input.
     internal static bool EqualsIgnoreCase(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
     {
         for (int i = 0; i < one.Length; i++)

@@ -3,13 +3,13 @@ namespace Graft.Sqlite;
 /// <summary>The token kinds that <see cref="SqlTokenReader"/> distinguishes.</summary>
 internal enum SqlTokenKind : byte
 {
-    /// <summary>A keyword or an unquoted identifier, depending on its context.</summary>
+    /// <summary>A keyword or an unquoted identifier, depending on the context.</summary>
     Word,
 
     /// <summary>An identifier in double quotes, backticks or brackets.</summary>
     Name,
 
-    /// <summary>A string in single quotes. SQLite treats it as an identifier where it expects one.</summary>
+    /// <summary>A string in single quotes, which SQLite also accepts where an identifier is expected.</summary>
     Text,
 
     /// <summary>A blob literal, such as <c>x'00ff'</c>.</summary>

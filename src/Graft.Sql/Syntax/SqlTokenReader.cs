@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 
 /// <summary>Tokenizes SQL exactly like SQLite (<c>sqlite3GetToken</c> in tokenize.c).</summary>
 /// <remarks>
-/// Use this for all new code. <see cref="SqlLexer"/> differs from SQLite in ways that SQL rules 1 and 2 depend on, so
-/// it can't be changed.
+/// Use this tokenizer for all new code. <see cref="SqlLexer"/> differs from SQLite, but can't be changed because SQL
+/// rule sets 1 and 2 depend on the differences.
 /// </remarks>
 internal static class SqlTokenReader
 {
@@ -88,7 +88,7 @@ internal static class SqlTokenReader
     }
 
     /// <summary>
-    /// Returns the identifier that a token denotes, without its quotes and with doubled quotes unescaped.
+    /// Returns the identifier that a token denotes, without the enclosing quotes and with doubled quotes unescaped.
     /// </summary>
     /// <param name="token">A complete token.</param>
     internal static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> token)

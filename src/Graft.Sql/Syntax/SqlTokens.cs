@@ -5,11 +5,11 @@ namespace Graft.Sqlite;
 /// <summary>The tokens of one statement.</summary>
 /// <param name="isExact">
 /// Whether to tokenize exactly like SQLite (<see cref="SqlTokenReader"/>), as all new code should. Otherwise uses
-/// <see cref="SqlLexer"/>, which SQL rules 1 and 2 depend on.
+/// <see cref="SqlLexer"/>, which SQL rule sets 1 and 2 depend on.
 /// </param>
 internal sealed class SqlTokens(bool isExact = false)
 {
-    // An instance lives as long as its connection, and shouldn't keep the memory of one huge statement.
+    // An instance lives as long as its connection, so don't retain the memory that one huge statement needed.
     private const int KeptTokensMax = 1 << 20;
 
     private readonly List<SqlToken> _tokens = [];
@@ -20,7 +20,7 @@ internal sealed class SqlTokens(bool isExact = false)
     /// <summary>Whether the tokens match SQLite's exactly and have kinds.</summary>
     internal bool IsExact { get; } = isExact;
 
-    /// <summary>The statement's length in bytes, including its semicolon.</summary>
+    /// <summary>The statement's length in bytes, including the semicolon.</summary>
     internal int Length { get; private set; }
 
     /// <summary>The length of the longest string or blob literal, in bytes.</summary>
@@ -66,14 +66,14 @@ internal sealed class SqlTokens(bool isExact = false)
         Length = at;
     }
 
-    /// <summary>Returns a token's text without its quotes.</summary>
+    /// <summary>Returns a token's text without the enclosing quotes.</summary>
     internal static ReadOnlySpan<byte> Name(ReadOnlySpan<byte> sql, in SqlToken token)
     {
         ReadOnlySpan<byte> text = sql.Slice(token.Start, token.Length);
         return text[0] is (byte)'"' or (byte)'`' or (byte)'[' or (byte)'\'' && text.Length > 1 ? text[1..^1] : text;
     }
 
-    /// <summary>Whether a token is the given keyword, ignoring case. A quoted token never is.</summary>
+    /// <summary>Whether a token is the given keyword, ignoring case. A quoted token never matches a keyword.</summary>
     internal bool Is(ReadOnlySpan<byte> sql, int at, ReadOnlySpan<byte> word) =>
         at >= 0
         && at < _tokens.Count

@@ -3,11 +3,12 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The set of words in a SQL text, including those in literals and comments, for checking whether it may name a table.
+/// The set of words in a SQL text, including those in literals and comments, for checking whether the text may name a
+/// table.
 /// </summary>
 /// <remarks>
-/// The text is deliberately not tokenized as SQL, because any difference from SQLite's tokenizer could hide a name. It
-/// is scanned once, because a long text may be checked for many names.
+/// The text is deliberately not tokenized as SQL, because any difference from SQLite's tokenizer could hide a name. The
+/// words are indexed once, because a long text may be checked for many names.
 /// </remarks>
 internal sealed class SqlWords
 {

@@ -25,8 +25,8 @@ internal static class StatementEnd
     }
 
     /// <summary>
-    /// Returns the length of a text's first statement, including its semicolon and any leading ones. If it is
-    /// unterminated, returns the whole length.
+    /// Returns the length of a text's first statement, including the terminating semicolon and any leading ones. If the
+    /// statement is unterminated, returns the length of the whole text.
     /// </summary>
     /// <param name="sql">The SQL text.</param>
     /// <param name="isEmpty">Whether the text has only whitespace, comments and semicolons.</param>

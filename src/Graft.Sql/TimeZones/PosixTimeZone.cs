@@ -27,7 +27,7 @@ internal ref struct PosixTimeZone
     private SqlTimeZone Read()
     {
         ReadName();
-        int standard = -ReadTime(24, "how far UTC is ahead, such as -1 for Berlin");
+        int standard = -ReadTime(24, "the offset in hours west of UTC, such as -1 for Berlin");
         if (_at == _text.Length)
         {
             return SqlTimeZone.Of(_text, standard, []);
@@ -35,18 +35,20 @@ internal ref struct PosixTimeZone
 
         ReadName();
         int summer =
-            _at < _text.Length && _text[_at] != ',' ? -ReadTime(24, "how far UTC is ahead in summer") : standard + Hour;
-        Expect(',', "when summer time begins, such as ,M3.5.0 for the last Sunday of March");
+            _at < _text.Length && _text[_at] != ','
+                ? -ReadTime(24, "the daylight saving time offset in hours west of UTC")
+                : standard + Hour;
+        Expect(',', "the start of daylight saving time, such as ,M3.5.0 for the last Sunday of March");
         (Func<int, long> Date, int Time) begin = ReadDate();
-        Expect(',', "when summer time ends, such as ,M10.5.0/3 for the last Sunday of October at 3");
+        Expect(',', "the end of daylight saving time, such as ,M10.5.0/3 for the last Sunday of October at 03:00");
         (Func<int, long> Date, int Time) end = ReadDate();
         if (_at < _text.Length)
         {
-            throw Unexpected("the end");
+            throw Unexpected("the end of the rule");
         }
 
-        // Each transition is specified in the local time before it. If daylight saving time ends at the moment it
-        // starts again, it applies all year, so the start is listed last.
+        // Each transition is specified in the local time that applies before the transition. A daylight saving time
+        // that ends and restarts at the same instant applies all year, so the start is listed last and wins.
         var changes = Enumerable
             .Range(FirstYear, LastYear - FirstYear + 1)
             .SelectMany(year =>
@@ -92,7 +94,7 @@ internal ref struct PosixTimeZone
     }
 
     // [+-]hh[:mm[:ss]]
-    private int ReadTime(int hoursMax, string what)
+    private int ReadTime(int hoursMax, string expected)
     {
         int start = _at;
         int sign = 1;
@@ -108,7 +110,7 @@ internal ref struct PosixTimeZone
             if (number < 0 || number > (unit == Hour ? hoursMax : 59))
             {
                 _at = start;
-                throw Unexpected(what);
+                throw Unexpected(expected);
             }
 
             time += number * unit;
@@ -134,9 +136,9 @@ internal ref struct PosixTimeZone
         if (
             kind == 'M'
             && first is >= 1 and <= 12
-            && Skips('.')
+            && TrySkip('.')
             && ReadNumber() is >= 1 and <= 5 and var week
-            && Skips('.')
+            && TrySkip('.')
             && ReadNumber() is >= 0 and <= 6 and var weekday
         )
         {
@@ -156,10 +158,10 @@ internal ref struct PosixTimeZone
         if (date is null)
         {
             _at = start;
-            throw Unexpected("a day, such as M3.5.0 for the last Sunday of March");
+            throw Unexpected("a date, such as M3.5.0 for the last Sunday of March");
         }
 
-        return (date, Skips('/') ? ReadTime(167, "a time of the day, such as /3") : DefaultTime);
+        return (date, TrySkip('/') ? ReadTime(167, "a time of day, such as /3") : DefaultTime);
     }
 
     // Week 5 means the last such weekday of the month, even if that is the fourth.
@@ -179,7 +181,7 @@ internal ref struct PosixTimeZone
     private static long SecondOf(int year, int month, int day) =>
         new DateTimeOffset(year, month, day, 0, 0, 0, TimeSpan.Zero).ToUnixTimeSeconds();
 
-    // Reads at most three digits. Returns −1 if there is none.
+    // Reads at most three digits. Returns −1 if there are none.
     private int ReadNumber()
     {
         int start = _at;
@@ -193,26 +195,26 @@ internal ref struct PosixTimeZone
             : int.Parse(_text.AsSpan(start, _at - start), NumberStyles.None, CultureInfo.InvariantCulture);
     }
 
-    private bool Skips(char letter)
+    private bool TrySkip(char letter)
     {
         bool isThere = _at < _text.Length && _text[_at] == letter;
         _at += isThere ? 1 : 0;
         return isThere;
     }
 
-    private void Expect(char letter, string what)
+    private void Expect(char letter, string expected)
     {
-        if (!Skips(letter))
+        if (!TrySkip(letter))
         {
-            throw Unexpected(what);
+            throw Unexpected(expected);
         }
     }
 
     private readonly ArgumentException Unexpected(string expected)
     {
-        string found = _at == _text.Length ? "the end" : $"'{_text[_at..]}'";
+        string found = _at == _text.Length ? "the end of the rule" : $"'{_text[_at..]}'";
         return new ArgumentException(
-            $"the rule '{_text}' is malformed: expected {expected}, found {found}",
+            $"invalid time zone rule '{_text}': expected {expected}, found {found}",
             paramName: null
         );
     }

@@ -63,7 +63,7 @@ public sealed class SqlTimeZone
         return _offsets[found >= 0 ? found : Math.Max(0, ~found - 1)];
     }
 
-    /// <summary>Creates a time zone from its transitions.</summary>
+    /// <summary>Creates a time zone from a list of transitions.</summary>
     /// <param name="name">The display name.</param>
     /// <param name="first">The offset at the start of 1970, in seconds.</param>
     /// <param name="changes">The transitions in order, each a Unix time and the new offset.</param>
@@ -84,7 +84,7 @@ public sealed class SqlTimeZone
     }
 
     /// <summary>
-    /// Serializes the time zone for the log and the database: its name, the first offset, and each transition as
+    /// Serializes the time zone for the log and the database: the name, the first offset, and each transition as
     /// <c>SECOND:OFFSET</c>.
     /// </summary>
     internal string ToText()
@@ -100,7 +100,7 @@ public sealed class SqlTimeZone
     }
 
     /// <summary>
-    /// Parses the output of <see cref="ToText"/>. The input may come from any client, and all nodes validate it
+    /// Parses the output of <see cref="ToText"/>. The input may come from any client, so all nodes must validate it
     /// identically.
     /// </summary>
     /// <exception cref="SqlFormatException">The string is malformed.</exception>

@@ -17,7 +17,7 @@ internal static class TimeZoneSearch
             return SqlTimeZone.Utc;
         }
 
-        if (TryReadDistance(text, out int offset))
+        if (TryReadOffset(text, out int offset))
         {
             return SqlTimeZone.Of(text, offset, []);
         }
@@ -49,8 +49,8 @@ internal static class TimeZoneSearch
         {
             return TimeZoneInfo.FindSystemTimeZoneById(name);
         }
-        catch (Exception unknown)
-            when (unknown is TimeZoneNotFoundException or InvalidTimeZoneException or SecurityException)
+        catch (Exception exception)
+            when (exception is TimeZoneNotFoundException or InvalidTimeZoneException or SecurityException)
         {
             return null;
         }
@@ -90,7 +90,7 @@ internal static class TimeZoneSearch
         (int)zone.GetUtcOffset(DateTimeOffset.FromUnixTimeSeconds(second)).TotalSeconds;
 
     // Uses the ISO 8601 sign convention: east of Greenwich is positive.
-    private static bool TryReadDistance(string text, out int offset)
+    private static bool TryReadOffset(string text, out int offset)
     {
         offset = 0;
         if (
@@ -111,15 +111,19 @@ internal static class TimeZoneSearch
         string[] names = [.. TimeZoneInfo.GetSystemTimeZones().Select(static zone => zone.Id)];
         if (names.Length <= 1)
         {
-            return $"this machine has no time zone data, so '{text}' isn't known: install tzdata, or give the rule, "
+            return $"unknown time zone '{text}': this machine has no time zone data; "
+                + "install tzdata, or specify a POSIX TZ rule, "
                 + "such as CET-1CEST,M3.5.0,M10.5.0/3 for Berlin";
         }
 
-        string place = $"/{text.Replace(' ', '_')}";
-        string[] near = [.. names.Where(name => name.EndsWith(place, StringComparison.OrdinalIgnoreCase)).Take(3)];
-        return near.Length > 0
-            ? $"there is no time zone '{text}'; did you mean {string.Join(" or ", near)}?"
-            : $"there is no time zone '{text}'; expected a name such as Europe/Berlin, a distance from UTC such as "
-                + "+05:30, or a rule such as CET-1CEST,M3.5.0,M10.5.0/3";
+        string suffix = $"/{text.Replace(' ', '_')}";
+        string[] suggestions =
+        [
+            .. names.Where(name => name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase)).Take(3),
+        ];
+        return suggestions.Length > 0
+            ? $"unknown time zone '{text}'; did you mean {string.Join(" or ", suggestions)}?"
+            : $"unknown time zone '{text}'; expected a name such as Europe/Berlin, a UTC offset such as "
+                + "+05:30, or a POSIX TZ rule such as CET-1CEST,M3.5.0,M10.5.0/3";
     }
 }

@@ -9,7 +9,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// Lengths and counts are checked against the remaining bytes before any allocation, so crafted input can't cause
-/// allocations out of proportion to its size.
+/// allocations out of proportion to its size. The <c>description</c> parameters name the field in error messages. For
+/// commands, those messages become replicated results and must not change.
 /// </remarks>
 internal ref struct SqlByteReader
 {
@@ -28,26 +29,26 @@ internal ref struct SqlByteReader
     /// <summary>The unread bytes.</summary>
     internal readonly ReadOnlyMemory<byte> Rest => _memory[_position..];
 
-    internal byte ReadByte(string what)
+    internal byte ReadByte(string description)
     {
-        Need(1, what);
+        Need(1, description);
         return _bytes[_position++];
     }
 
     /// <summary>Reads a fixed eight-byte little-endian integer.</summary>
-    internal long ReadInt64(string what)
+    internal long ReadInt64(string description)
     {
-        Need(sizeof(long), what);
+        Need(sizeof(long), description);
         long value = BinaryPrimitives.ReadInt64LittleEndian(_bytes[_position..]);
         _position += sizeof(long);
         return value;
     }
 
     /// <summary>Reads a fixed sixteen-byte digest.</summary>
-    internal UInt128 ReadDigest(string what)
+    internal UInt128 ReadDigest(string description)
     {
         const int Bytes = 16;
-        Need(Bytes, what);
+        Need(Bytes, description);
         UInt128 value = BinaryPrimitives.ReadUInt128LittleEndian(_bytes[_position..]);
         _position += Bytes;
         return value;
@@ -57,13 +58,13 @@ internal ref struct SqlByteReader
     /// Reads a varint: seven bits per byte, least significant first, with the high bit set in all but the last. Only
     /// the shortest encoding is accepted.
     /// </summary>
-    internal long ReadNumber(string what, long min, long max)
+    internal long ReadNumber(string description, long min, long max)
     {
         int start = _position;
         ulong value = 0;
         for (int shift = 0; shift < 64; shift += 7)
         {
-            byte part = ReadByte(what);
+            byte part = ReadByte(description);
             bool isLast = part < 0x80;
 
             // The tenth byte can hold only one bit, and a trailing zero byte would be a non-canonical encoding.
@@ -78,38 +79,38 @@ internal ref struct SqlByteReader
                 return value >= (ulong)min && value <= (ulong)max
                     ? (long)value
                     : throw new SqlFormatException(
-                        $"Expected {what} from {min} to {max} at byte {start}, found {value}."
+                        $"Expected {description} from {min} to {max} at byte {start}, found {value}."
                     );
             }
         }
 
-        throw new SqlFormatException($"Expected {what} at byte {start}, found a number that no encoder writes.");
+        throw new SqlFormatException($"Expected {description} at byte {start}, found a number that no encoder writes.");
     }
 
     /// <summary>
     /// Reads a count of elements and checks that the remaining bytes can hold them at the given minimum size.
     /// </summary>
-    internal int ReadCount(string what, int bytesEach)
+    internal int ReadCount(string description, int bytesEach)
     {
         int start = _position;
-        long count = ReadNumber(what, 0, int.MaxValue);
+        long count = ReadNumber(description, 0, int.MaxValue);
         return count <= Remaining / bytesEach
             ? (int)count
             : throw new SqlFormatException(
-                $"Expected {what} at byte {start}, found {count}, for which {Remaining} bytes are too few."
+                $"Expected {description} at byte {start}, found {count}, for which {Remaining} bytes are too few."
             );
     }
 
     /// <summary>Reads a length-prefixed byte sequence.</summary>
-    internal ReadOnlyMemory<byte> ReadBlob(string what)
+    internal ReadOnlyMemory<byte> ReadBlob(string description)
     {
-        int length = ReadCount(what, 1);
+        int length = ReadCount(description, 1);
         ReadOnlyMemory<byte> blob = _memory.Slice(_position, length);
         _position += length;
         return blob;
     }
 
-    internal string ReadText(string what) => Encoding.UTF8.GetString(ReadBlob(what).Span);
+    internal string ReadText(string description) => Encoding.UTF8.GetString(ReadBlob(description).Span);
 
     /// <summary>
     /// Reads a value (docs/internals/sqlite.md, section 4). A zero blob is allowed only in a parameter.
@@ -137,13 +138,13 @@ internal ref struct SqlByteReader
     }
 
     /// <summary>Checks the format version and returns the kind that follows it.</summary>
-    internal byte ReadVersionAndKind(string what)
+    internal byte ReadVersionAndKind(string description)
     {
-        byte version = ReadByte(what);
+        byte version = ReadByte(description);
         return version == SqlFormat.Version
-            ? ReadByte(what)
+            ? ReadByte(description)
             : throw new SqlFormatException(
-                $"Expected {what} of version {SqlFormat.Version}, found version {version}.",
+                $"Expected {description} of version {SqlFormat.Version}, found version {version}.",
                 isUnknown: true
             );
     }
@@ -156,11 +157,11 @@ internal ref struct SqlByteReader
         }
     }
 
-    private readonly void Need(int count, string what)
+    private readonly void Need(int count, string description)
     {
         if (Remaining < count)
         {
-            throw new SqlFormatException($"Expected {what} at byte {_position}, found the end.");
+            throw new SqlFormatException($"Expected {description} at byte {_position}, found the end.");
         }
     }
 }

@@ -24,7 +24,7 @@ internal sealed class SqlByteWriter : IDisposable
     /// <param name="length">The exact number of bytes that will be written.</param>
     internal SqlByteWriter(int length) => _buffer = GC.AllocateUninitializedArray<byte>(length);
 
-    /// <summary>The number of bytes written. Reducing it discards the bytes after that position.</summary>
+    /// <summary>The number of bytes written. Setting a lower value discards the bytes after that position.</summary>
     internal int Length { get; set; }
 
     /// <summary>The size of the buffer.</summary>
@@ -169,7 +169,7 @@ internal sealed class SqlByteWriter : IDisposable
         return _buffer.AsSpan(position, count);
     }
 
-    /// <summary>Writes a varint into a span of exactly its encoded size.</summary>
+    /// <summary>Writes a varint into a span of exactly the encoded size.</summary>
     internal static void Put(Span<byte> destination, long number)
     {
         int last = destination.Length - 1;

@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 public sealed class SqlFormatException : Exception
 {
     /// <summary>Creates the exception.</summary>
-    /// <param name="message">What was expected and what was found.</param>
+    /// <param name="message">A description of the expected and the actual input.</param>
     public SqlFormatException(string message)
         : base(message) { }
 
@@ -15,8 +15,8 @@ public sealed class SqlFormatException : Exception
         : base(message) => IsUnknown = isUnknown;
 
     /// <summary>
-    /// Whether the bytes have a version or kind that this release doesn't support. Another release might, so they
-    /// aren't necessarily corrupt.
+    /// Whether the bytes have a version or kind that this release doesn't support. Another release may support the
+    /// format, so the bytes aren't necessarily corrupt.
     /// </summary>
     public bool IsUnknown { get; }
 }

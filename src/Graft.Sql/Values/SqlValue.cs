@@ -68,7 +68,7 @@ public readonly struct SqlValue : IEquatable<SqlValue>
     /// <param name="value">The string. An unpaired surrogate becomes U+FFFD.</param>
     public static SqlValue FromText(string value) => new(SqlValueKind.Text, 0, Encoding.UTF8.GetBytes(value));
 
-    /// <summary>Creates a text value from its bytes.</summary>
+    /// <summary>Creates a text value from raw bytes.</summary>
     /// <param name="value">The bytes, which aren't validated or copied and must not be modified afterwards.</param>
     public static SqlValue FromText(ReadOnlyMemory<byte> value) => new(SqlValueKind.Text, 0, value);
 
@@ -77,7 +77,8 @@ public readonly struct SqlValue : IEquatable<SqlValue>
     public static SqlValue FromBlob(ReadOnlyMemory<byte> value) => new(SqlValueKind.Blob, 0, value);
 
     /// <summary>
-    /// Creates a blob of zeros, like SQLite's <c>zeroblob</c>. As a parameter, its content takes no space in the log.
+    /// Creates a blob of zeros, like SQLite's <c>zeroblob</c>. When the value is a parameter, the zeros take no space
+    /// in the log.
     /// </summary>
     /// <param name="count">The length in bytes, from zero to <see cref="ZerosMax"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">The length is negative or exceeds the maximum.</exception>
@@ -120,5 +121,6 @@ public readonly struct SqlValue : IEquatable<SqlValue>
             _ => string.Create(CultureInfo.InvariantCulture, $"zeroblob({_number})"),
         };
 
-    private InvalidOperationException IsNot(SqlValueKind wanted) => new($"This value is {Kind}, not {wanted}.");
+    private InvalidOperationException IsNot(SqlValueKind wanted) =>
+        new($"The value is of kind {Kind} and can't be read as {wanted}.");
 }

@@ -12,8 +12,8 @@ namespace Graft.Sqlite;
 /// that the view reads or the table's triggers do. Foreign key lookups need no permission either.
 /// </para>
 /// <para>
-/// SQLite reports which view or trigger reads a table, but not reliably: it reports the names of common table
-/// expressions in the same way, and also the name of a view that is the target of an UPDATE or DELETE. However, a
+/// SQLite reports which view or trigger reads a table, but not reliably: the names of common table expressions are
+/// reported in the same way, and so is the name of a view that is the target of an UPDATE or DELETE. However, a
 /// statement can read a table directly only by naming it. So where SQLite's report may be wrong, the account needs
 /// permission for any table that the SQL text names.
 /// </para>
@@ -22,7 +22,7 @@ namespace Graft.Sqlite;
 /// SQLite attributes some of a view's tables to the statement itself and does not report the view at all.
 /// </para>
 /// </remarks>
-/// <param name="account">The account that sent the statements; null if it no longer exists.</param>
+/// <param name="account">The account that sent the statements; null if the account no longer exists.</param>
 /// <param name="name">The account's name.</param>
 /// <param name="isQuery">Whether the statements are queries, in which no account may write.</param>
 internal sealed class BytecodePermissionCheck(Account? account, string name, bool isQuery)
@@ -68,8 +68,10 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         _mentioned.Clear();
     }
 
-    /// <summary>Turns authorization off, to prepare a statement that was already authorized, or back on.</summary>
-    internal void Trust(bool isJudged) => _isAuthorized = isJudged;
+    /// <summary>
+    /// Sets whether authorization is skipped, in order to prepare a statement that was already authorized.
+    /// </summary>
+    internal void Trust(bool isAuthorized) => _isAuthorized = isAuthorized;
 
     internal override string? Authorize(
         AuthorizerAction action,
@@ -93,24 +95,25 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     }
 
     /// <summary>Authorizes the compiled statement.</summary>
-    /// <param name="opened">The tables that it opens.</param>
-    /// <param name="sql">Its SQL text.</param>
-    /// <returns>The reason for rejecting it; null if it is allowed.</returns>
+    /// <param name="opened">The tables that the statement opens.</param>
+    /// <param name="sql">The statement's SQL text.</param>
+    /// <returns>The reason for rejecting the statement; null if it is allowed.</returns>
     internal string? AuthorizeOpened(OpenedTables opened, ReadOnlySpan<byte> sql)
     {
         var words = new SqlWords(sql);
         WritesHidden = opened.Written.Any(table => !May(TableAccess.Read, table));
 
-        // A virtual table opens no pages, so check for this internal one by name. The error does not reveal it.
+        // SchemaTable is a virtual table and opens no pages, so check for it by name. The error names the schema table
+        // instead, to keep the internal name hidden.
         if (words.Has(SchemaTable.Name) && !May(TableAccess.Read, OwnNames.Schema))
         {
             return Refuse(OwnNames.Schema);
         }
 
         // SQLite does not report the columns that USING and NATURAL compare.
-        bool isSilent = words.Has("using") || words.Has("natural");
-        bool hasOwnNames = words.Has("with");
-        bool isMisnamed = hasOwnNames || words.Has("update") || words.Has("delete");
+        bool hasImplicitJoin = words.Has("using") || words.Has("natural");
+        bool mayHaveCtes = words.Has("with");
+        bool isReportUnreliable = mayHaveCtes || words.Has("update") || words.Has("delete");
         foreach (string table in opened.Read)
         {
             if (May(TableAccess.Read, table))
@@ -120,7 +123,7 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
 
             bool isReported =
                 _readWithin.Contains(table) || _readByTriggers.Contains(table) || _written.Contains(table);
-            if (IsNamed(words, table) && (isSilent || _mentioned.Contains(table) || !isReported))
+            if (IsNamed(words, table) && (hasImplicitJoin || _mentioned.Contains(table) || !isReported))
             {
                 return Refuse(table);
             }
@@ -131,7 +134,7 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         // The reported name of a trigger is reliable unless a common table expression has the same name.
         foreach (string table in _readWithin.Union(_readByTriggers, StringComparer.Ordinal))
         {
-            if ((_readWithin.Contains(table) ? isMisnamed : hasOwnNames) && IsNamed(words, table))
+            if ((_readWithin.Contains(table) ? isReportUnreliable : mayHaveCtes) && IsNamed(words, table))
             {
                 return Refuse(table);
             }
@@ -140,7 +143,7 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         }
 
         if (
-            isSilent
+            hasImplicitJoin
             && _names
                 .WithoutPages.Order(StringComparer.Ordinal)
                 .FirstOrDefault(table => !May(TableAccess.Read, table) && IsNamed(words, table))
@@ -156,11 +159,11 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     }
 
     /// <summary>
-    /// Authorizes an <c>EXPLAIN</c> statement, after <see cref="AuthorizeOpened"/>. It requires read permission on every
-    /// table that the statement involves.
+    /// Authorizes an <c>EXPLAIN</c> statement, after <see cref="AuthorizeOpened"/>. The account needs read permission
+    /// on every table that the statement involves.
     /// </summary>
-    /// <param name="opened">The tables that it opens.</param>
-    /// <returns>The reason for rejecting it; null if it is allowed.</returns>
+    /// <param name="opened">The tables that the statement opens.</param>
+    /// <returns>The reason for rejecting the statement; null if it is allowed.</returns>
     internal string? AuthorizeExplain(OpenedTables opened)
     {
         // sqlite_sequence is exempt: AUTOINCREMENT stores its last value there.
@@ -179,10 +182,10 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         ReadOnlySpan<byte> within
     )
     {
-        string what = OwnNames.Is(table, SchemaTable.NameBytes)
+        string tableName = OwnNames.Is(table, SchemaTable.NameBytes)
             ? OwnNames.Schema
             : NameText.Fold(Encoding.UTF8.GetString(table));
-        if (May(TableAccess.Read, what) || IsPublic(what, column))
+        if (May(TableAccess.Read, tableName) || IsPublic(tableName, column))
         {
             return null;
         }
@@ -190,41 +193,41 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         if (!within.IsEmpty)
         {
             bool isByTrigger = _names.IsTrigger(NameText.Fold(Encoding.UTF8.GetString(within)));
-            (isByTrigger ? _readByTriggers : _readWithin).Add(what);
+            (isByTrigger ? _readByTriggers : _readWithin).Add(tableName);
             return null;
         }
 
-        if (column.IsEmpty && (_names.IsStored(what) || !_names.Has(what)))
+        if (column.IsEmpty && (_names.IsStored(tableName) || !_names.Has(tableName)))
         {
-            // No column is read, so this may be a common table expression with the same name. The opened pages decide
-            // later.
-            _mentioned.Add(what);
+            // No column is read, so this may be a common table expression with the same name. AuthorizeOpened decides
+            // later, based on the pages that the statement opens.
+            _mentioned.Add(tableName);
             return null;
         }
 
-        return Refuse(what);
+        return Refuse(tableName);
     }
 
     protected override string? AuthorizeWrite(ReadOnlySpan<byte> table, ReadOnlySpan<byte> within)
     {
-        // Only a trigger can be the context of a write.
-        string what = NameText.Fold(Encoding.UTF8.GetString(table));
+        // Views can't write, so a write with a context comes from a trigger.
+        string tableName = NameText.Fold(Encoding.UTF8.GetString(table));
         _changes |= IsQuery && !_isExplained;
         if (!within.IsEmpty)
         {
-            _writtenWithin.Add(what);
+            _writtenWithin.Add(tableName);
             return null;
         }
 
-        _written.Add(what);
+        _written.Add(tableName);
         if (IsQuery)
         {
             // SQLite's own errors would reveal how many columns the table has.
-            bool mayKnow = May(TableAccess.Read, what) || (!_isExplained && May(TableAccess.Write, what));
-            return mayKnow ? null : Refuse(what);
+            bool mayKnow = May(TableAccess.Read, tableName) || (!_isExplained && May(TableAccess.Write, tableName));
+            return mayKnow ? null : Refuse(tableName);
         }
 
-        return May(TableAccess.Write, what) ? null : Lacks(TableAccess.Write, what);
+        return May(TableAccess.Write, tableName) ? null : Lacks(TableAccess.Write, tableName);
     }
 
     private bool IsPublic(string table, ReadOnlySpan<byte> column) =>
@@ -236,6 +239,6 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     private static bool IsNamed(SqlWords words, string table) =>
         words.Has(table) || (table == OwnNames.Schema && words.Has("sqlite_schema"));
 
-    // If a query writes, report that instead: more permissions would not help.
+    // If a query writes, report the write instead of the missing permission: more permissions would not help.
     private string Refuse(string table) => _changes ? Refusals.ReadOnly : Lacks(TableAccess.Read, table);
 }

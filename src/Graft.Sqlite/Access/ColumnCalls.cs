@@ -2,27 +2,30 @@ namespace Graft.Sqlite;
 
 /// <summary>Finds tables whose defaults, checks or generated columns call a forbidden function.</summary>
 /// <remarks>
-/// SQLite never reports the calls in a column default to the authorizer. It reports those in other constraints only
+/// SQLite never reports the calls in a column default to the authorizer. Calls in other constraints are reported only
 /// when the table is created, which may have happened before the database was loaded.
 /// </remarks>
 internal static class ColumnCalls
 {
-    /// <summary>The reason to reject inserts and updates, by the folded name of the table.</summary>
+    /// <summary>Returns the reasons to reject inserts and updates, keyed by case-folded table name.</summary>
     internal static Dictionary<string, string> FindForbidden(IEnumerable<SchemaObject> objects)
     {
         var found = new Dictionary<string, string>(StringComparer.Ordinal);
         var tokens = new SqlTokens(isExact: true);
-        foreach (SchemaObject one in objects)
+        foreach (SchemaObject schemaObject in objects)
         {
             // The other forbidden functions can't run in a table's definition at all.
             if (
-                one.Type.AsSpan().SequenceEqual("table"u8)
-                && !one.IsVirtual
-                && (SqlText.Contains(one.Sql, "geopoly_"u8) || SqlText.Contains(one.Sql, "rtreecheck"u8))
-                && FirstCall(one.Sql, tokens) is { } function
+                schemaObject.Type.AsSpan().SequenceEqual("table"u8)
+                && !schemaObject.IsVirtual
+                && (
+                    SqlText.Contains(schemaObject.Sql, "geopoly_"u8)
+                    || SqlText.Contains(schemaObject.Sql, "rtreecheck"u8)
+                )
+                && FirstCall(schemaObject.Sql, tokens) is { } function
             )
             {
-                string table = NameText.Of(one.Name);
+                string table = NameText.Of(schemaObject.Name);
                 found[NameText.Fold(table)] =
                     $"the table {table} can't be written because its definition calls {function}(), whose work Graft "
                     + "can't limit; recreate the table without that call";

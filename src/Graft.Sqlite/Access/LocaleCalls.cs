@@ -41,7 +41,9 @@ internal static class LocaleCalls
         return true;
     }
 
-    /// <summary>Whether a compound SELECT sorts its rows, so that the random bytes could decide their order.</summary>
+    /// <summary>
+    /// Whether a compound SELECT sorts its rows, so that the random header could determine their order.
+    /// </summary>
     /// <param name="sql">An <c>INSERT</c>.</param>
     internal static bool AreSortedWithOtherValues(ReadOnlySpan<byte> sql)
     {
@@ -62,7 +64,7 @@ internal static class LocaleCalls
         return hasUnion && sorts;
     }
 
-    // The list has the parentheses that are open at the call, the outermost first.
+    // The list "open" contains the token indexes of the parentheses that enclose the call, outermost first.
     private static bool IsColumn(ReadOnlySpan<byte> sql, SqlTokens tokens, int call, List<int> open)
     {
         int after = tokens[call + 1].Partner + 1;

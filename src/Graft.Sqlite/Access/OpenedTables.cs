@@ -1,9 +1,10 @@
 namespace Graft.Sqlite;
 
-/// <summary>The tables that a compiled statement opens, including those opened by its triggers.</summary>
+/// <summary>The tables that a compiled statement opens, including those opened by triggers.</summary>
 /// <remarks>
-/// SQLite does not report all of them to the authorizer. It omits a table that is copied whole (<c>xferOptimization</c>
-/// in insert.c), and the columns that <c>USING</c> and <c>NATURAL</c> compare (<c>sqlite3ProcessJoin</c> in select.c).
+/// SQLite does not report all of these tables to the authorizer. It omits a table that is copied whole
+/// (<c>xferOptimization</c> in insert.c), and the columns that <c>USING</c> and <c>NATURAL</c> compare
+/// (<c>sqlite3ProcessJoin</c> in select.c).
 /// </remarks>
 internal sealed class OpenedTables
 {
@@ -39,14 +40,14 @@ internal sealed class OpenedTables
 
     /// <summary>
     /// Whether the statement reads root page numbers, which differ between nodes, from the schema table. When SQLite
-    /// reports such a read, the authorizer makes it return NULL.
+    /// reports such a read, the authorizer makes the column read as NULL.
     /// </summary>
     internal bool ReadsRootPages { get; private set; }
 
     /// <summary>Finds the tables that a statement opens.</summary>
     /// <param name="connection">The connection on which the statement was prepared.</param>
     /// <param name="sql">A single statement, without a leading EXPLAIN.</param>
-    /// <param name="names">The schema that it is compiled against.</param>
+    /// <param name="names">The schema that the statement is compiled against.</param>
     /// <param name="opened">The tables; null if SQLite rejects the statement.</param>
     /// <returns>The SQLite result code.</returns>
     internal static int TryFind(

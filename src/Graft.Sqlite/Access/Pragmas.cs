@@ -37,8 +37,8 @@ internal static class Pragmas
 
     /// <summary>Pragmas that a query may read but not set.</summary>
     /// <remarks>
-    /// SQLAlchemy reads <c>read_uncommitted</c> when it connects, and fails if that is rejected. Other clients read the
-    /// others.
+    /// SQLAlchemy reads <c>read_uncommitted</c> when it connects, and fails if the read is rejected. Other clients read
+    /// the remaining pragmas.
     /// </remarks>
     private static readonly HashSet<string> WithoutArgument = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -130,7 +130,7 @@ internal static class Pragmas
 
     /// <summary>
     /// The remaining settings that SQLite can report. Drivers read them when they connect: the Java driver reads
-    /// <c>writable_schema</c> to find out whether it may write.
+    /// <c>writable_schema</c> to find out whether the database is writable.
     /// </summary>
     private static readonly HashSet<string> OtherSettings = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -227,8 +227,8 @@ internal static class Pragmas
     }
 
     /// <summary>
-    /// Whether the pragma is <c>journal_mode=WAL</c>. Applications check its result, and running it changes nothing
-    /// because the database is already in WAL mode.
+    /// Whether the pragma is <c>journal_mode=WAL</c>. Applications check the returned mode, and running the pragma
+    /// changes nothing because the database is already in WAL mode.
     /// </summary>
     internal static bool RequestsWal(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) =>
         OwnNames.Is(name, "journal_mode"u8) && OwnNames.Is(argument, "wal"u8);

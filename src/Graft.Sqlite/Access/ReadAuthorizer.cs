@@ -2,10 +2,12 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Decides what a query may read. SQLite itself prevents writes (<c>query_only</c>).</summary>
+/// <summary>
+/// The SQLite authorizer for queries, which restricts reads. SQLite itself prevents writes (<c>query_only</c>).
+/// </summary>
 internal sealed class ReadAuthorizer
 {
-    // True only while a statement runs. It defaults to false, so a caller that just prepares a statement gets the full
+    // True only while a statement runs. The default is false, so a caller that just prepares a statement gets the full
     // checks.
     private bool _isRunning;
 
@@ -25,10 +27,10 @@ internal sealed class ReadAuthorizer
     /// </summary>
     internal IReadOnlySet<string> ViewsOfOwn { get; set; } = SchemaNames.Empty.ViewsOfOwn;
 
-    /// <summary>The reason the last statement was rejected; null if it was not.</summary>
+    /// <summary>The reason the last statement was rejected; null if there was no rejection.</summary>
     internal string? Refusal { get; set; }
 
-    /// <summary>Whether a statement prepared since this was last reset runs an integrity check.</summary>
+    /// <summary>Whether a statement prepared since this flag was last reset runs an integrity check.</summary>
     internal bool SawCheck { get; set; }
 
     /// <summary>
@@ -71,9 +73,9 @@ internal sealed class ReadAuthorizer
             return Verdict.Ignore;
         }
 
-        if (Rights?.Authorize(action, first, second, within, _isRunning) is { } lacking)
+        if (Rights?.Authorize(action, first, second, within, _isRunning) is { } permissionError)
         {
-            return Refuse(lacking);
+            return Refuse(permissionError);
         }
 
         switch (action)
@@ -86,7 +88,7 @@ internal sealed class ReadAuthorizer
                 {
                     Traits |= StatementTraits.TellsOfOwn;
 
-                    // We cannot filter the rows of a table-valued pragma, so have SQLite ignore it.
+                    // We cannot filter the rows of a table-valued pragma, so have SQLite ignore the pragma.
                     return _isRunning ? Verdict.Ignore : Verdict.Allow;
                 }
 
@@ -96,7 +98,8 @@ internal sealed class ReadAuthorizer
                     return Refuse(Refusals.RecursiveTriggersAlone);
                 }
 
-                // Many clients send this when they connect. It never changes what the cluster enforces.
+                // Many clients send foreign_keys=ON when they connect. In a query, the pragma never changes the
+                // cluster's foreign key enforcement.
                 if (Pragmas.TurnsOnForeignKeys(first, second))
                 {
                     return Verdict.Ignore;
@@ -111,10 +114,11 @@ internal sealed class ReadAuthorizer
                     );
             case AuthorizerAction.Transaction or AuthorizerAction.Savepoint:
                 return Refuse(
-                    "a query is one snapshot already, and has no transaction; leave BEGIN, COMMIT and SAVEPOINT out"
+                    "transaction statements are not allowed in a query, which already reads a single snapshot; "
+                        + "remove BEGIN, COMMIT, ROLLBACK and SAVEPOINT"
                 );
             case AuthorizerAction.Function:
-                return Modules.WhyNotCall(second) is { } why ? Refuse(why) : Verdict.Allow;
+                return Modules.WhyNotCall(second) is { } reason ? Refuse(reason) : Verdict.Allow;
             case AuthorizerAction.Read
             or AuthorizerAction.Insert
             or AuthorizerAction.Update
@@ -133,9 +137,9 @@ internal sealed class ReadAuthorizer
         }
     }
 
-    private Verdict Refuse(string why)
+    private Verdict Refuse(string reason)
     {
-        Refusal ??= why;
+        Refusal ??= reason;
         return Verdict.Deny;
     }
 }

@@ -3,10 +3,11 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>The names in a schema, indexed for permission checks and for analyzing compiled statements.</summary>
-/// <remarks>All names are folded (<see cref="NameText.Fold"/>), so they compare as they do in SQLite.</remarks>
+/// <remarks>All names are case-folded (<see cref="NameText.Fold"/>), so they compare as they do in SQLite.</remarks>
 internal sealed class SchemaNames
 {
-    // In words as counted by SqlMeasure. Corresponds to a few milliseconds.
+    // The limit on the total cost of the views that FindViewsOfOwn compiles, in words as counted by SqlMeasure.
+    // Corresponds to a few milliseconds.
     private const long ViewWorkMax = 100_000;
 
     private readonly HashSet<string> _tables = new(StringComparer.Ordinal);
@@ -22,13 +23,13 @@ internal sealed class SchemaNames
     internal SchemaNames(SqliteConnection? connection, IReadOnlyList<SchemaObject> objects, SchemaCosts costs)
     {
         Objects = objects;
-        foreach (SchemaObject one in objects)
+        foreach (SchemaObject schemaObject in objects)
         {
-            string name = NameOf(one);
-            switch (one.Type[0], one.Type[1])
+            string name = NameOf(schemaObject);
+            switch (schemaObject.Type[0], schemaObject.Type[1])
             {
                 case ((byte)'t', (byte)'a'):
-                    (one.IsVirtual ? _virtualTables : _tables).Add(name);
+                    (schemaObject.IsVirtual ? _virtualTables : _tables).Add(name);
                     break;
                 case ((byte)'t', (byte)'r'):
                     _triggers.Add(name);
@@ -39,12 +40,15 @@ internal sealed class SchemaNames
             }
         }
 
-        MentionsOwn = objects.Any(static one => !OwnNames.IsOurs(one.Name) && OwnNames.AreIn(one.Sql));
-        MentionsSchema = objects.Any(static one =>
-            (one.Type[0] == (byte)'v' || one.Type[1] == (byte)'r') && OwnNames.IsSchemaIn(one.Sql)
+        MentionsInternalTables = objects.Any(static schemaObject =>
+            !OwnNames.IsOurs(schemaObject.Name) && OwnNames.AreIn(schemaObject.Sql)
+        );
+        MentionsSchema = objects.Any(static schemaObject =>
+            (schemaObject.Type[0] == (byte)'v' || schemaObject.Type[1] == (byte)'r')
+            && OwnNames.IsSchemaIn(schemaObject.Sql)
         );
         ViewsOfSchema = ShownView.FindAll(objects);
-        ViewsOfOwn = MentionsOwn && connection is not null ? FindViewsOfOwn(connection, objects, costs) : [];
+        ViewsOfOwn = MentionsInternalTables && connection is not null ? FindViewsOfOwn(connection, objects, costs) : [];
     }
 
     /// <summary>The names of a database without tables.</summary>
@@ -54,7 +58,7 @@ internal sealed class SchemaNames
     internal IReadOnlyList<SchemaObject> Objects { get; }
 
     /// <summary>Whether the SQL of a user's schema object contains the name of an internal table.</summary>
-    internal bool MentionsOwn { get; }
+    internal bool MentionsInternalTables { get; }
 
     /// <summary>Whether the SQL of a view or trigger contains the name of the schema table.</summary>
     internal bool MentionsSchema { get; }
@@ -83,16 +87,17 @@ internal sealed class SchemaNames
     internal bool IsTrigger(string name) => _triggers.Contains(name) && !Has(name);
 
     /// <summary>
-    /// Returns the table that has this root page, or whose index does. For an unknown page, returns an internal name.
+    /// Returns the table that has this root page, or whose index does. An unknown page is treated as belonging to an
+    /// internal table.
     /// </summary>
     internal string TableAt(long page)
     {
         if (_roots is null)
         {
             _roots = new Dictionary<long, string> { [1] = OwnNames.Schema };
-            foreach (SchemaObject one in Objects.Where(static one => one.RootPage > 0))
+            foreach (SchemaObject schemaObject in Objects.Where(static schemaObject => schemaObject.RootPage > 0))
             {
-                _roots[one.RootPage] = NameText.Fold(Encoding.UTF8.GetString(one.Table));
+                _roots[schemaObject.RootPage] = NameText.Fold(Encoding.UTF8.GetString(schemaObject.Table));
             }
         }
 
@@ -100,7 +105,7 @@ internal sealed class SchemaNames
     }
 
     // Schemas rarely mention internal tables. If one does, compile each view that could read them, directly or through
-    // another view. Views that would be slow to compile are rejected unchecked.
+    // another view. Views that would be slow to compile are assumed to read internal tables.
     private HashSet<string> FindViewsOfOwn(
         SqliteConnection connection,
         IReadOnlyList<SchemaObject> objects,
@@ -109,7 +114,9 @@ internal sealed class SchemaNames
     {
         List<(SchemaObject View, SqlWords Words)> others =
         [
-            .. objects.Where(static one => one.Type[0] == (byte)'v').Select(static one => (one, new SqlWords(one.Sql))),
+            .. objects
+                .Where(static schemaObject => schemaObject.Type[0] == (byte)'v')
+                .Select(static schemaObject => (schemaObject, new SqlWords(schemaObject.Sql))),
         ];
         var suspects = new List<SchemaObject>();
         Take(static (view, _) => OwnNames.AreIn(view.Sql));
@@ -124,7 +131,7 @@ internal sealed class SchemaNames
         foreach (SchemaObject view in suspects)
         {
             work += costs.Of(view.Name).Work;
-            if (work > ViewWorkMax || Opens(connection, NameOf(view)))
+            if (work > ViewWorkMax || OpensInternalTables(connection, NameOf(view)))
             {
                 found.Add(NameOf(view));
             }
@@ -139,7 +146,7 @@ internal sealed class SchemaNames
         }
     }
 
-    private bool Opens(SqliteConnection connection, string view)
+    private bool OpensInternalTables(SqliteConnection connection, string view)
     {
         int code = OpenedTables.TryFind(
             connection,
@@ -148,9 +155,11 @@ internal sealed class SchemaNames
             out OpenedTables? opened
         );
 
-        // A query timeout says nothing about the view, and later queries rely on this result.
+        // A node-local error, such as a query timeout, reveals nothing about the view. Throw, because later queries
+        // rely on this result.
         return ErrorClass.IsNodeLocal(code) ? throw connection.Failed(code) : code == ResultCode.Ok && opened!.HasOwn;
     }
 
-    private static string NameOf(SchemaObject one) => NameText.Fold(Encoding.UTF8.GetString(one.Name));
+    private static string NameOf(SchemaObject schemaObject) =>
+        NameText.Fold(Encoding.UTF8.GetString(schemaObject.Name));
 }

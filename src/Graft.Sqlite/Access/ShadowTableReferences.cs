@@ -4,9 +4,10 @@ namespace Graft.Sqlite;
 
 /// <summary>The foreign keys, indexes and triggers of a schema that refer to shadow tables of virtual tables.</summary>
 /// <remarks>
-/// SQLite runs these inside the statements of the module, and the modules aren't written for that. On the <c>_data</c>
-/// table of FTS5, each of them can make a write open a savepoint, for which FTS5 writes to the table again until the
-/// stack overflows (fts5SavepointMethod in fts5_main.c). On other tables they can fail in the middle of a merge.
+/// SQLite runs these objects inside the virtual table module's own statements, and the modules aren't designed for
+/// that. On the <c>_data</c> table of FTS5, any such object can make a write open a savepoint, for which FTS5 writes to
+/// the table again until the stack overflows (fts5SavepointMethod in fts5_main.c). On other shadow tables, such objects
+/// can fail in the middle of a merge.
 /// </remarks>
 internal sealed class ShadowTableReferences
 {
@@ -15,20 +16,20 @@ internal sealed class ShadowTableReferences
 
     private ShadowTableReferences() { }
 
-    /// <summary>Of a schema without such objects.</summary>
+    /// <summary>The instance for a schema without references to shadow tables.</summary>
     internal static ShadowTableReferences None { get; } = new();
 
     /// <summary>Whether an enforced foreign key refers to a shadow table.</summary>
     internal bool HasKeys { get; private set; }
 
-    /// <summary>Reads a schema.</summary>
+    /// <summary>Finds the references to shadow tables in a schema.</summary>
     internal static ShadowTableReferences Find(IReadOnlyList<SchemaObject> objects, bool enforcesKeys)
     {
         var found = new ShadowTableReferences();
-        foreach (SchemaObject one in objects.Where(static one => one.IsVirtual))
+        foreach (SchemaObject schemaObject in objects.Where(static schemaObject => schemaObject.IsVirtual))
         {
-            string table = NameText.Fold(NameText.Of(one.Name));
-            foreach (string suffix in Modules.ShadowsOf(Encoding.UTF8.GetString(one.Sql)))
+            string table = NameText.Fold(NameText.Of(schemaObject.Name));
+            foreach (string suffix in Modules.ShadowsOf(Encoding.UTF8.GetString(schemaObject.Sql)))
             {
                 found._owners[$"{table}_{suffix}"] = (table, suffix);
             }
@@ -40,19 +41,19 @@ internal sealed class ShadowTableReferences
         }
 
         var tokens = new SqlTokens(isExact: true);
-        foreach (SchemaObject one in objects)
+        foreach (SchemaObject schemaObject in objects)
         {
-            string table = NameText.Fold(NameText.Of(one.Table));
-            if (one.Type.AsSpan().SequenceEqual("table"u8))
+            string table = NameText.Fold(NameText.Of(schemaObject.Table));
+            if (schemaObject.Type.AsSpan().SequenceEqual("table"u8))
             {
                 if (enforcesKeys)
                 {
-                    found.AddKeys(table, one.Sql, tokens);
+                    found.AddKeys(table, schemaObject.Sql, tokens);
                 }
             }
-            else if (one.Type.AsSpan().SequenceEqual("trigger"u8) || found.IsFullTextData(table))
+            else if (schemaObject.Type.AsSpan().SequenceEqual("trigger"u8) || found.IsFullTextData(table))
             {
-                found.Block(table, $"the {NameText.Of(one.Type)} {NameText.Of(one.Name)}");
+                found.Block(table, $"the {NameText.Of(schemaObject.Type)} {NameText.Of(schemaObject.Name)}");
             }
         }
 
@@ -77,14 +78,16 @@ internal sealed class ShadowTableReferences
                 string cause = $"the foreign key of the table {table}";
                 Block(parent, cause);
 
-                // A dump or a loaded file can give a shadow table any definition, so it may be the child too.
+                // A dump or a loaded file can give a shadow table any definition, so a shadow table may also be the
+                // child of a foreign key.
                 Block(table, cause);
             }
         }
     }
 
-    // The tables _content and _rowid have one row for each row of the virtual table. Applications refer to them because
-    // a key can't refer to the virtual table itself. Only the statement that changes the row writes to them.
+    // The shadow tables _content and _rowid are exempt. They have one row for each row of the virtual table, and
+    // applications reference them because a foreign key can't reference the virtual table itself. Only the statement
+    // that changes the row writes to them.
     private void Block(string shadow, string cause)
     {
         if (_owners.TryGetValue(shadow, out var owner) && owner.Suffix is not ("content" or "rowid"))

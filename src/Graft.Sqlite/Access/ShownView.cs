@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>A view that may expose the schema, directly or through another view.</summary>
 /// <param name="Name">The view's name.</param>
 /// <param name="Sql">
-/// Its definition as stored in the schema: <c>CREATE VIEW name(columns) AS SELECT …</c> (<c>sqlite3EndTable</c> in
+/// The definition as stored in the schema: <c>CREATE VIEW name(columns) AS SELECT …</c> (<c>sqlite3EndTable</c> in
 /// build.c).
 /// </param>
 /// <param name="Select">The offset in the SQL of the query's first token, usually SELECT.</param>
@@ -21,14 +21,18 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
     /// <summary>Finds all such views in a schema. Most schemas have none.</summary>
     internal static IReadOnlyList<ShownView> FindAll(IReadOnlyList<SchemaObject> objects)
     {
-        if (!objects.Any(static one => one.Type[0] == (byte)'v' && VisibleSchema.IsNamedIn(one.Sql)))
+        if (
+            !objects.Any(static schemaObject =>
+                schemaObject.Type[0] == (byte)'v' && VisibleSchema.IsNamedIn(schemaObject.Sql)
+            )
+        )
         {
             return [];
         }
 
         List<ShownView> others =
         [
-            .. objects.Where(static one => one.Type[0] == (byte)'v').Select(Read).OfType<ShownView>(),
+            .. objects.Where(static schemaObject => schemaObject.Type[0] == (byte)'v').Select(Read).OfType<ShownView>(),
         ];
         var found = new List<ShownView>();
         Take(static view => VisibleSchema.IsNamedIn(view.Sql));

@@ -6,14 +6,16 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>One instance per connection. The connection's authorizer is still called during preparation.</remarks>
 /// <param name="connection">
-/// The connection. If tables are hidden, it must have <see cref="SchemaTable"/> registered.
+/// The connection, which must have <see cref="SchemaTable"/> registered if internal tables are hidden.
 /// </param>
 /// <param name="hidesOwnTables">
 /// Whether statements that list all tables omit Graft's internal ones (<see cref="VisibleSchema"/>).
 /// </param>
 internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTables)
 {
-    /// <summary>The reason the last statement was rejected although SQLite accepted it; null if it was not.</summary>
+    /// <summary>
+    /// The reason the last statement was rejected although SQLite compiled it; null if there was no rejection.
+    /// </summary>
     internal string? Refusal { get; private set; }
 
     /// <summary>Prepares the first statement of an SQL text.</summary>
@@ -56,31 +58,31 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
         }
 
         bool mayCopySchema = isWrite && (names.MentionsSchema || OwnNames.IsSchemaIn(sql)) && ChangesRows(sql);
-        byte[]? shown = hidesOwnTables ? VisibleSchema.Rewrite(sql, names, mayReadAll: rights is null) : null;
-        bool isSuspect = rights is not null || names.MentionsOwn || mayCopySchema || OwnNames.AreIn(sql);
-        if (!isSuspect && shown is null)
+        byte[]? rewritten = hidesOwnTables ? VisibleSchema.Rewrite(sql, names, mayReadAll: rights is null) : null;
+        bool isSuspect = rights is not null || names.MentionsInternalTables || mayCopySchema || OwnNames.AreIn(sql);
+        if (!isSuspect && rewritten is null)
         {
             return code;
         }
 
         // Authorize only the statement as sent, not the forms that are prepared below.
-        rights?.Trust(isJudged: true);
+        rights?.Trust(isAuthorized: true);
         code = isSuspect ? Authorize(sql, names, rights, mayCopySchema) : code;
-        bool mayMerge = rights is { ReadsHidden: false } && (rights.HasParts || shown is not null);
-        if (code == ResultCode.Ok && (mayMerge || shown is not null))
+        bool mayFlatten = rights is { ReadsHidden: false } && (rights.HasParts || rewritten is not null);
+        if (code == ResultCode.Ok && (mayFlatten || rewritten is not null))
         {
-            connection.KeepsViewsApart &= !mayMerge;
+            connection.KeepsViewsApart &= !mayFlatten;
             statement.Dispose();
-            code = connection.TryPrepare(shown ?? sql, keep: true, out statement, out _);
+            code = connection.TryPrepare(rewritten ?? sql, keep: true, out statement, out _);
 
             // Fall back to the original: a common table expression lacks the hidden columns of a table-valued pragma.
-            if (shown is not null && ResultCode.Primary(code) == ResultCode.Error)
+            if (rewritten is not null && ResultCode.Primary(code) == ResultCode.Error)
             {
                 code = connection.TryPrepare(sql, keep: true, out statement, out _);
             }
         }
 
-        rights?.Trust(isJudged: false);
+        rights?.Trust(isAuthorized: false);
         if (code != ResultCode.Ok)
         {
             statement?.Dispose();
@@ -114,9 +116,9 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
     // query plan reveals some of them.
     private int AuthorizeExplain(ReadOnlySpan<byte> sql, SchemaNames names, BytecodePermissionCheck rights)
     {
-        rights.Trust(isJudged: true);
+        rights.Trust(isAuthorized: true);
         int code = OpenedTables.TryFind(connection, sql, names, out OpenedTables? opened);
-        rights.Trust(isJudged: false);
+        rights.Trust(isAuthorized: false);
         if (code != ResultCode.Ok)
         {
             return code;
@@ -128,7 +130,7 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
         return Refusal is null ? ResultCode.Ok : ResultCode.Authorization;
     }
 
-    // Returns the offset of the statement after EXPLAIN or EXPLAIN QUERY PLAN; zero if there is no such prefix.
+    // Returns the offset of the statement after EXPLAIN or EXPLAIN QUERY PLAN, or zero without such a prefix.
     private static int Explained(ReadOnlySpan<byte> sql)
     {
         var tokens = new SqlTokens();

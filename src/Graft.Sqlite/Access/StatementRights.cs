@@ -2,12 +2,12 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Checks one account's statements against its per-table permissions.</summary>
+/// <summary>Checks an account's statements against its per-table permissions.</summary>
 /// <remarks>
-/// Views and triggers can do whatever their creator could. So changing the schema requires permission to read and write
-/// all tables.
+/// Views and triggers run with the privileges of their creator. So changing the schema requires permission to read and
+/// write all tables.
 /// </remarks>
-/// <param name="account">The account that sent the statements; null if it no longer exists.</param>
+/// <param name="account">The account that sent the statements; null if the account no longer exists.</param>
 /// <param name="name">The account's name.</param>
 /// <param name="isQuery">Whether the statements are queries, in which no account may write.</param>
 internal abstract class StatementRights(Account? account, string name, bool isQuery)
@@ -62,7 +62,8 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
             case AuthorizerAction.Pragma:
                 return AuthorizePragma(first, second, isRunning);
             case AuthorizerAction.Attach or AuthorizerAction.Detach or AuthorizerAction.Savepoint:
-                // These do not depend on permissions. The general rules reject them and give the reason.
+                // These actions do not depend on permissions. ReadAuthorizer and WriteAuthorizer decide on them and
+                // give the reason for a rejection.
                 return null;
             default:
                 return SchemaChangeError();
@@ -95,8 +96,10 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
     /// Returns the error message for an operation that requires read permission on all tables; null if the account has
     /// that permission.
     /// </summary>
-    protected string? RequireReadAll(string what) =>
-        _rights.Everywhere.HasFlag(TableAccess.Read) ? null : $"{name} lacks the permission read, which {what} takes";
+    protected string? RequireReadAll(string operation) =>
+        _rights.Everywhere.HasFlag(TableAccess.Read)
+            ? null
+            : $"{name} lacks the permission read, which {operation} takes";
 
     // An account may see the structure of any table that it may read. Full-text indexes query data_version internally.
     // Clients read settings when they connect, and settings reveal no rows.

@@ -9,7 +9,7 @@ internal enum StatementTraits
     /// <summary>Changes the schema, which invalidates cached schema information.</summary>
     ChangesSchema = 1,
 
-    /// <summary>Renames or alters a table, and so may have taken a reserved name.</summary>
+    /// <summary>Renames or alters a table, which may then have a reserved name.</summary>
     Alters = 2,
 
     /// <summary>Writes the statistics that SQLite's query planner uses.</summary>
@@ -64,11 +64,11 @@ internal enum StatementTraits
     /// </summary>
     KeepsReferences = 131072,
 
-    /// <summary>Restores the default, in which renaming a table updates references to it.</summary>
+    /// <summary>Restores the default, in which renaming a table updates the references to that table.</summary>
     FollowsReferences = 262144,
 
     /// <summary>
-    /// Builds an index, alters a table or gathers statistics, so its cost depends on the existing rows.
+    /// Builds an index, alters a table or gathers statistics, so the cost depends on the existing rows.
     /// </summary>
     ReadsAllRows = 524288,
 

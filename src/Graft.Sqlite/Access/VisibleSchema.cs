@@ -16,11 +16,11 @@ namespace Graft.Sqlite;
 /// </para>
 /// <para>
 /// Names inside a view resolve against the view's database. So a view that reads the schema table is also turned into a
-/// common table expression in any statement that names it.
+/// common table expression in any statement that names the view.
 /// </para>
 /// <para>
-/// A common table expression has no rowid. If the SQL text refers to one, <see cref="SchemaTable"/> replaces the schema
-/// table.
+/// A common table expression has no rowid. If the SQL text refers to a rowid, <see cref="SchemaTable"/> replaces the
+/// schema table.
 /// </para>
 /// </remarks>
 internal static class VisibleSchema
@@ -79,13 +79,13 @@ internal static class VisibleSchema
     internal static bool IsNamedIn(ReadOnlySpan<byte> sql) =>
         OwnNames.IsSchemaIn(sql) || SqlText.Contains(sql, "pragma_table_list"u8);
 
-    /// <summary>Rewrites a client's statement so that it hides the internal tables.</summary>
+    /// <summary>Rewrites a client's statement to hide the internal tables.</summary>
     /// <param name="sql">A single statement that SQLite has accepted.</param>
     /// <param name="names">The current schema.</param>
     /// <param name="mayReadAll">
     /// Whether the account may read everything. If not, <see cref="SchemaTable"/> is not substituted in the client's
-    /// own SQL: if SQLite and <see cref="SqlTokens"/> tokenized it differently, the substitute could stand for a table
-    /// that was never authorized.
+    /// own SQL: if SQLite and <see cref="SqlTokens"/> tokenized that SQL differently, the substitute could stand for a
+    /// table that was never authorized.
     /// </param>
     /// <returns>The statement to run instead; null if the original cannot expose internal tables.</returns>
     internal static byte[]? Rewrite(ReadOnlySpan<byte> sql, SchemaNames names, bool mayReadAll)
@@ -105,30 +105,30 @@ internal static class VisibleSchema
             return null;
         }
 
-        HashSet<string> taken = CteNames(sql, tokens);
-        ShownView[] shown = [.. views.Where(view => !taken.Contains(view.Folded) && !taken.Any(view.Words.Has))];
+        HashSet<string> cteNames = CteNames(sql, tokens);
+        ShownView[] shown = [.. views.Where(view => !cteNames.Contains(view.Folded) && !cteNames.Any(view.Words.Has))];
         var hidden = new HashSet<string>(shown.Select(static view => view.Folded), StringComparer.Ordinal);
         foreach ((string name, _) in Tables)
         {
-            _ = !taken.Contains(name) && !IsCalled(sql, tokens, name) && hidden.Add(name);
+            _ = !cteNames.Contains(name) && !IsCalled(sql, tokens, name) && hidden.Add(name);
         }
 
         bool isWith = tokens.Is(sql, first, "WITH"u8);
-        int behind = tokens.Is(sql, first + 1, "RECURSIVE"u8) ? first + 1 : first;
-        int start = isWith ? EndOf(tokens[behind]) : tokens[first].Start;
+        int lastKeyword = tokens.Is(sql, first + 1, "RECURSIVE"u8) ? first + 1 : first;
+        int start = isWith ? EndOf(tokens[lastKeyword]) : tokens[first].Start;
         var text = new ArrayBufferWriter<byte>(sql.Length + 1024);
         text.Write(sql[..start]);
         text.Write(isWith ? " "u8 : "WITH "u8);
-        string between = "";
+        string separator = "";
         foreach ((string name, string body) in Tables.Where(table => hidden.Contains(table.Name)))
         {
-            text.Write(Encoding.UTF8.GetBytes($"{between}{name} AS ({body})"));
-            between = ", ";
+            text.Write(Encoding.UTF8.GetBytes($"{separator}{name} AS ({body})"));
+            separator = ", ";
         }
 
         foreach (ShownView view in shown)
         {
-            text.Write(Encoding.UTF8.GetBytes($"{between}{TableShape.Quoted(view.Name)}"));
+            text.Write(Encoding.UTF8.GetBytes($"{separator}{TableShape.Quoted(view.Name)}"));
             var parts = new SqlTokens();
             parts.Read(view.Sql);
             text.Write(view.Sql.AsSpan(EndOf(parts[ShownView.NameAt])..view.Select));
@@ -137,10 +137,10 @@ internal static class VisibleSchema
 
             // The view's SQL may end with a comment, hence the newline.
             text.Write("\n)"u8);
-            between = ", ";
+            separator = ", ";
         }
 
-        if (between.Length == 0)
+        if (separator.Length == 0)
         {
             return null;
         }
@@ -203,20 +203,25 @@ internal static class VisibleSchema
         var names = new HashSet<string>(StringComparer.Ordinal);
         for (int i = 1; i < tokens.Count; i++)
         {
-            bool isBehind =
+            bool followsKeyword =
                 tokens.Is(sql, i - 1, "WITH"u8) || tokens.Is(sql, i - 1, "RECURSIVE"u8) || tokens.Is(sql, i - 1, ","u8);
             int at = tokens.Is(sql, i + 1, "("u8) && tokens[i + 1].Partner > 0 ? tokens[i + 1].Partner + 1 : i + 1;
             bool isQuery =
                 tokens.Is(sql, at + 1, "("u8)
                 || tokens.Is(sql, at + 1, "MATERIALIZED"u8)
                 || tokens.Is(sql, at + 1, "NOT"u8);
-            _ = isBehind && isQuery && tokens.Is(sql, at, "AS"u8) && names.Add(NameText.Fold(Text(sql, tokens[i])));
+            _ =
+                followsKeyword
+                && isQuery
+                && tokens.Is(sql, at, "AS"u8)
+                && names.Add(NameText.Fold(Text(sql, tokens[i])));
         }
 
         return names;
     }
 
-    // With arguments, the pragma describes a single table, and a common table expression accepts no arguments.
+    // Whether pragma_table_list is called with arguments. The call then describes a single table, and can't be replaced
+    // because a common table expression accepts no arguments.
     private static bool IsCalled(ReadOnlySpan<byte> sql, SqlTokens tokens, string name)
     {
         for (int i = 0; i + 1 < tokens.Count && !OwnNames.IsSchema(Encoding.UTF8.GetBytes(name)); i++)

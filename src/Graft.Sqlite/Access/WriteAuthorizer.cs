@@ -3,11 +3,12 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Decides what a replicated statement may do (docs/internals/sqlite.md, section 7), and records its traits.
+/// The SQLite authorizer for replicated statements (docs/internals/sqlite.md, section 7). Also records each statement's
+/// traits.
 /// </summary>
 /// <remarks>
-/// SQLite never reports the functions that a column default calls, so determinism does not rely on this class. It
-/// rejects a statement only during preparation, never afterwards.
+/// SQLite never reports the functions that a column default calls, so determinism does not rely on this class. The
+/// authorizer rejects a statement only during preparation, never afterwards.
 /// </remarks>
 /// <param name="rules">The active rule set.</param>
 internal sealed class WriteAuthorizer(SqlRules rules)
@@ -29,8 +30,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     internal bool IsTrusted { get; set; } = true;
 
     /// <summary>
-    /// The number of inserts into virtual tables that were prepared in trusted mode. FTS4 issues one itself when a
-    /// savepoint makes it flush.
+    /// The number of inserts into virtual tables that were prepared in trusted mode. FTS4 issues such an insert
+    /// internally when a savepoint forces a flush.
     /// </summary>
     internal int OwnInserts { get; set; }
 
@@ -55,25 +56,30 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     /// <summary>The traits seen since the last reset.</summary>
     internal StatementTraits Traits { get; set; }
 
-    /// <summary>The reason the last statement was rejected; null if it was not.</summary>
+    /// <summary>The reason the last statement was rejected; null if there was no rejection.</summary>
     internal string? Refusal { get; set; }
 
     /// <summary>The cost of compiling the triggers that the statement fires.</summary>
     internal SqlCost Triggers { get; private set; }
 
     /// <summary>
-    /// The schema's reasons to reject writes to a table: objects that depend on its shadow tables, and the result of
-    /// <see cref="ColumnCalls.FindForbidden"/>. Each is empty or null if the rule set ignores it.
+    /// The schema's reasons to reject writes to a table: objects that depend on the table's shadow tables, and the
+    /// result of <see cref="ColumnCalls.FindForbidden"/>. Each is empty or null if the rule set doesn't include that
+    /// check.
     /// </summary>
     internal (ShadowTableReferences Shadows, IReadOnlyDictionary<string, string>? Calls) Blockers { get; set; } =
         (ShadowTableReferences.None, null);
 
-    /// <summary>The writes that SQLite has compiled for the statement, its triggers and its cascades.</summary>
+    /// <summary>
+    /// The writes that SQLite has compiled for the statement, including those of triggers and cascades.
+    /// </summary>
     internal IReadOnlySet<TableWrite> Writes => _writes;
 
     /// <summary>Called before a client's statement is prepared.</summary>
     /// <param name="costs">The compile costs of triggers.</param>
-    /// <param name="stepsLeft">The budget for those costs. No more triggers are compiled once it is exceeded.</param>
+    /// <param name="stepsLeft">
+    /// The budget for those costs. No more triggers are compiled once the budget is exceeded.
+    /// </param>
     /// <param name="altered">The table that the statement alters, if any.</param>
     /// <param name="hasOpenForeignKeys">Whether there are outstanding deferred foreign key violations.</param>
     internal void BeginPrepare(SchemaCosts costs, long stepsLeft, byte[] altered, bool hasOpenForeignKeys)
@@ -92,8 +98,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     internal bool HasCheckedRows { get; private set; }
 
     /// <summary>
-    /// The table that an FTS3 index has created during the statement, since <see cref="BeginRun"/>. The index creates
-    /// one on its first merge.
+    /// The table that an FTS3 index has created since <see cref="BeginRun"/>, if any. An FTS3 index creates a table on
+    /// its first merge.
     /// </summary>
     internal string? ImplicitlyCreated { get; private set; }
 
@@ -101,8 +107,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     internal bool AllowsLocale => IsTrusted || _runningTraits.HasFlag(StatementTraits.MarksLocale);
 
     /// <summary>
-    /// Called before a client's statement runs. Later callbacks concern the inner statements that it or a virtual table
-    /// prepares.
+    /// Called before a client's statement runs. Later callbacks concern the inner statements that the client's
+    /// statement or a virtual table prepares.
     /// </summary>
     /// <param name="traits">The traits seen when the statement was prepared.</param>
     internal void BeginRun(StatementTraits traits)
@@ -146,12 +152,14 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     internal bool CanAutoMerge(string table) => _mergingTables.Contains(table);
 
     /// <summary>Whether the table is the <c>_stat</c> shadow table in which FTS4 stores its options.</summary>
-    internal bool IsStatOfVirtual(ReadOnlySpan<byte> table) =>
+    internal bool IsStatShadowTable(ReadOnlySpan<byte> table) =>
         table.EndsWith("_stat"u8)
         && _virtualTables.Contains(NameText.Of(table[..^"_stat".Length]))
         && MayBeShadow(NameText.Of(table));
 
-    /// <summary>Whether a table whose name is that of a virtual table and a suffix is treated as part of it.</summary>
+    /// <summary>
+    /// Whether a table that is named like a virtual table plus a suffix is treated as a shadow table.
+    /// </summary>
     internal bool MayBeShadow(string table) => !rules.MatchesShadowTablesByModule || _shadowTables.Contains(table);
 
     internal Verdict Authorize(
@@ -180,14 +188,14 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             return Verdict.Allow;
         }
 
-        if (action == AuthorizerAction.Pragma && AuthorizeSetting(first, second) is { } known)
+        if (action == AuthorizerAction.Pragma && AuthorizeSetting(first, second) is { } verdict)
         {
-            return known;
+            return verdict;
         }
 
-        if (Rights?.Authorize(action, first, second, within, _isRunning) is { } lacking)
+        if (Rights?.Authorize(action, first, second, within, _isRunning) is { } permissionError)
         {
-            return Refuse(lacking);
+            return Refuse(permissionError);
         }
 
         switch (action)
@@ -217,8 +225,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                                 : null
                         )
                     )
-                        is { } why
-                    ? Refuse(why)
+                        is { } reason
+                    ? Refuse(reason)
                     : Verdict.Allow;
             case AuthorizerAction.Transaction:
                 Traits |=
@@ -287,7 +295,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             {
                 Traits |= StatementTraits.TellsOfOwn;
 
-                // We cannot filter the rows of a table-valued pragma, so have SQLite ignore it.
+                // We cannot filter the rows of a table-valued pragma, so have SQLite ignore the pragma.
                 return _isRunning ? Verdict.Ignore : Verdict.Allow;
             }
         }
@@ -301,8 +309,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             return _hasOpenForeignKeys ? Refuse(Refusals.DeferredTooLate) : Verdict.Allow;
         }
 
-        // Full-text indexes query this internally. A client's table-valued pragma names no database, and a client's
-        // plain pragma is detected by its result column.
+        // Full-text indexes query data_version internally. A client's table-valued pragma names no database, and a
+        // client's plain pragma is rejected later, based on the name of its result column.
         if (OwnNames.Is(name, "data_version"u8) && OwnNames.Is(database, "main"u8))
         {
             return Verdict.Allow;
@@ -322,7 +330,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         && rules.ChecksAddedColumns
         && OwnNames.Is(pragma, "quick_check"u8);
 
-    // Violations that the request causes are detected when it completes.
+    // Violations that the request causes while foreign keys are off are detected at the end of the request.
     private Verdict AuthorizeForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
         Traits |= StatementTraits.Pragma;
@@ -345,8 +353,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         Traits |= isOff ? StatementTraits.SuspendsForeignKeys : StatementTraits.ResumesForeignKeys;
 
-        // SQLite counts violations only while foreign keys are enforced, so after a switch it cannot determine whether
-        // any remain.
+        // SQLite counts violations only while foreign keys are enforced, so after a switch the count no longer shows
+        // whether any remain.
         return _hasOpenForeignKeys && !IsInteractive ? Refuse(Refusals.ForeignKeysTooLate) : Verdict.Allow;
     }
 
@@ -361,8 +369,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         return OwnNames.BeginsWith(name, "graft_"u8) ? Refuse(Refusals.OwnSavepoint) : Verdict.Allow;
     }
 
-    // SQLite compiles an ignored pragma to nothing, so it returns no rows. Returns null if the pragma is not one of
-    // these settings.
+    // SQLite compiles an ignored pragma to nothing, so such a pragma returns no rows. Returns null if the pragma is not
+    // one of these settings.
     private Verdict? AuthorizeSetting(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
         if (rules.SwitchesRecursiveTriggers && !argument.IsEmpty && OwnNames.Is(name, "recursive_triggers"u8))
@@ -506,7 +514,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             : Verdict.Allow;
     }
 
-    // SQLite calls the authorizer before it compiles a table's triggers, which it does once per statement.
+    // SQLite calls the authorizer before compiling a table's triggers, and compiles them once per statement.
     private bool IsAffordable(ReadOnlySpan<byte> table)
     {
         SqlCost cost = _costs.OfTriggers(table);
@@ -523,7 +531,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     private bool IsShadowOfClient(ReadOnlySpan<byte> table) =>
         !_isRunning && _shadowTables.Count > 0 && _shadowTables.Contains(NameText.Of(table));
 
-    // A shadow table's name is its virtual table's name, an underscore and a suffix.
+    // A shadow table's name consists of the virtual table's name, an underscore and a suffix.
     private void RecordVirtual(ReadOnlySpan<byte> table)
     {
         if (_virtualTables.Count == 0 || Traits.HasFlag(StatementTraits.TouchesVirtual))
@@ -542,9 +550,9 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         }
     }
 
-    private Verdict Refuse(string why)
+    private Verdict Refuse(string reason)
     {
-        Refusal ??= why;
+        Refusal ??= reason;
         return Verdict.Deny;
     }
 }

@@ -1,66 +1,67 @@
 namespace Graft.Sqlite;
 
 /// <content>
-/// Errors that reject an entry instead of halting the node: what SQLite calls damage and is none
-/// (docs/internals/sqlite.md, J7), and errors of Graft's own SQL on the client's schema (section 8).
+/// Errors that reject an entry instead of halting the node: corruption errors that SQLite reports although the file is
+/// intact (docs/internals/sqlite.md, J7), and errors of Graft's own SQL on the client's schema (section 8).
 /// </content>
 internal sealed partial class BatchTransaction
 {
-    private bool IsOfEntry(SqliteException failed) =>
-        failed.IsOfIndex || ((CorruptionCheck.IsCorruption(failed) || IsOfSchema(failed)) && !session.Vfs.SawFailure);
+    private bool IsOfEntry(SqliteException exception) =>
+        exception.IsOfIndex
+        || ((CorruptionCheck.IsCorruption(exception) || IsOfSchema(exception)) && !session.Vfs.SawFailure);
 
-    // If the schema is malformed because this node's file is damaged, it is still malformed after the rollback, and
-    // Rebuild throws before the entry is answered.
-    private static bool IsOfSchema(SqliteException failed) =>
-        ErrorClass.FollowsFromData(failed.Code) || CorruptionCheck.IsNotUnderstood(failed);
+    // If this node's file is corrupt, the schema is still malformed after the rollback, and Rebuild throws before the
+    // entry's result is returned.
+    private static bool IsOfSchema(SqliteException exception) =>
+        ErrorClass.FollowsFromData(exception.Code) || CorruptionCheck.IsNotUnderstood(exception);
 
     /// <summary>
-    /// Rolls back the batch when a full-text index cannot write an entry, or SQLite reports corruption during it. A
-    /// transaction cannot be committed after such an error (SQLITE_CorruptRdOnly in SQLite's vdbe.c).
+    /// Rolls back the batch when a full-text index cannot write an entry's changes, or SQLite reports corruption during
+    /// the entry. A transaction cannot be committed after such an error (SQLITE_CorruptRdOnly in SQLite's vdbe.c).
     /// </summary>
     /// <remarks>
     /// If indexes are inconsistent with their tables, they are rebuilt before the entry is retried. If all nodes loaded
-    /// such indexes, they all do the same. If only this node has one, it arrives at the same result as the others. If
-    /// the entry fails again and the file is intact, the error is a deterministic result of the statement and the
-    /// state.
+    /// such indexes, all nodes rebuild them. If only this node has an inconsistent index, the rebuild gives this node
+    /// the same result as the others. If the entry fails again and the file is intact, the error is a deterministic
+    /// result of the statement and the state.
     /// </remarks>
     /// <exception cref="SqliteException">The file is corrupt.</exception>
-    private void RollBack(Entry entry, SqliteException corrupt)
+    private void RollBack(Entry entry, SqliteException exception)
     {
         session.RollBack();
         session.Hooks.Ids?.EndCall();
         _executor.ForgetCalls();
-        if (corrupt.IsOfIndex)
+        if (exception.IsOfIndex)
         {
-            Refuse(entry, corrupt.Code, Refusals.CorruptIndex(corrupt.Message));
+            Refuse(entry, exception.Code, Refusals.CorruptIndex(exception.Message));
             return;
         }
 
-        if (IsOfSchema(corrupt))
+        if (IsOfSchema(exception))
         {
-            Refuse(entry, ResultCode.Error, Refusals.UncheckableSchema(corrupt.Message));
+            Refuse(entry, ResultCode.Error, Refusals.UncheckableSchema(exception.Message));
             return;
         }
 
         // Without a completed check, this node could reject an entry that the other nodes repair and apply.
-        if (damage.Check() is not null || damage.IsInconclusive)
+        if (corruption.Check() is not null || corruption.IsInconclusive)
         {
-            throw corrupt;
+            throw exception;
         }
 
-        damage.TakeRepair();
-        entry.NeedsIndexes |= damage.HasBadIndexes;
-        if (entry.HasMetDamage)
+        corruption.TakeRepair();
+        entry.NeedsIndexes |= corruption.HasBadIndexes;
+        if (entry.SawCorruption)
         {
-            Refuse(entry, corrupt.Code, Refusals.Corrupt(entry.Unbuilt ?? corrupt.Message));
+            Refuse(entry, exception.Code, Refusals.Corrupt(entry.Unbuilt ?? exception.Message));
         }
 
-        entry.HasMetDamage = true;
+        entry.SawCorruption = true;
     }
 
-    private static void Refuse(Entry entry, int code, string why)
+    private static void Refuse(Entry entry, int code, string reason)
     {
         entry.Skipped.Clear();
-        entry.Skipped.Add(new SkippedStatement(SkippedStatement.Whole, code, why, 0, default));
+        entry.Skipped.Add(new SkippedStatement(SkippedStatement.Whole, code, reason, 0, default));
     }
 }

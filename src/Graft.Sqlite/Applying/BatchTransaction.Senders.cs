@@ -3,8 +3,8 @@ namespace Graft.Sqlite;
 /// <content>Authorizes the sender of a command at the command's log position.</content>
 internal sealed partial class BatchTransaction
 {
-    /// <summary>Removes the sender from a command and authorizes it.</summary>
-    /// <returns>The answer that rejects the command, or null if the command may be applied.</returns>
+    /// <summary>Removes the sender prefix from a command and authorizes the sender.</summary>
+    /// <returns>The result that rejects the command, or null if the command may be applied.</returns>
     private byte[]? AuthorizeSender(ref ReadOnlyMemory<byte> command)
     {
         if (!session.Rules.AuthorizesSenders || !CommandSender.IsPresent(command.Span))
@@ -17,9 +17,9 @@ internal sealed partial class BatchTransaction
         {
             sender = CommandSender.Read(command, out command);
         }
-        catch (SqlFormatException malformed)
+        catch (SqlFormatException exception)
         {
-            return _executor.RefuseUnread(malformed.Message);
+            return _executor.RefuseUnread(exception.Message);
         }
 
         if (sender.Authorize(accounts.Current, command.Span) is not { } error)
@@ -27,7 +27,7 @@ internal sealed partial class BatchTransaction
             return null;
         }
 
-        // An account with limited access only receives answers that carry its name.
+        // An account with limited access only receives results that are tagged with its name.
         byte[] answer = _executor.RefuseUnread(error, ResultCode.Authorization);
         return sender.HasFullAccess ? answer : SqlAnswerCodec.WithOwner(sender.User, answer);
     }

@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Graft.Sqlite;
 
-/// <summary><content>Commands that can be applied on any thread.</content></summary>
+/// <summary>
+/// <content>Applies "shallow" commands, which need so little stack that they can run on any thread.</content>
+/// </summary>
 internal sealed partial class BatchTransaction
 {
     // The statement that rolled back the transaction during a shallow attempt at the next command.
@@ -19,12 +21,12 @@ internal sealed partial class BatchTransaction
     internal bool TryApplyShallow(ReadOnlyMemory<byte> command, in AppliedAt at, [NotNullWhen(true)] out byte[]? answer)
     {
         answer = null;
-        if (agreement.InForce is null || AuthorizeSender(ref command) is not null || !_executor.IsShallow(command))
+        if (engineConfig.InForce is null || AuthorizeSender(ref command) is not null || !_executor.IsShallow(command))
         {
             return false;
         }
 
-        agreement.EnsureCurrent();
+        engineConfig.EnsureCurrent();
         LastTime = at.Time;
         Open();
         SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
@@ -51,7 +53,7 @@ internal sealed partial class BatchTransaction
         return true;
     }
 
-    // Rebuilds the transaction if a shallow attempt at this command rolled it back.
+    // Rebuilds the transaction if it was rolled back during a shallow attempt at this command.
     private void ResumeFromShallow(Entry entry)
     {
         if (_lost is { } lost)
@@ -72,7 +74,7 @@ internal sealed partial class BatchTransaction
     {
         if (entry.Kind == SqlCommandKind.Statements)
         {
-            costly.Record(entry.Body, _executor.StepsTaken);
+            expensiveStatements.Record(entry.Body, _executor.StepsTaken);
         }
 
         entry.Answer = answer;

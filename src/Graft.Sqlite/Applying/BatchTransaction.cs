@@ -3,17 +3,17 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The SQLite transaction of a batch. Runs each entry in a savepoint, and keeps the entries so that it can replay them
+/// The SQLite transaction of a batch. Runs each entry in a savepoint, and keeps the entries in order to replay them
 /// after a rollback.
 /// </summary>
 internal sealed partial class BatchTransaction(
     WriterSession session,
-    ClusterEngineConfig agreement,
+    ClusterEngineConfig engineConfig,
     AccountStore accounts,
     UploadAssembler loads,
-    EngineUpgrade succession,
-    ExpensiveStatementCache costly,
-    CorruptionCheck damage
+    EngineUpgrade upgrade,
+    ExpensiveStatementCache expensiveStatements,
+    CorruptionCheck corruption
 ) : IDisposable
 {
     private const int LostTransactionsMax = 16;
@@ -39,7 +39,7 @@ internal sealed partial class BatchTransaction(
     internal bool HasIncoming { get; private set; }
 
     /// <summary>
-    /// The timestamp of the last entry. It comes from the log's clock, which may be ahead of this node's.
+    /// The timestamp of the last entry, by the log's clock, which may be ahead of this node's clock.
     /// </summary>
     internal DateTimeOffset LastTime { get; private set; }
 
@@ -47,8 +47,8 @@ internal sealed partial class BatchTransaction(
     internal GeneratedIds Ids { get; } = new();
 
     /// <summary>
-    /// The engine that takes over at commit, if the engine changes. Unless <see cref="HasIncoming"/> is set, it
-    /// continues with the same file.
+    /// The engine that takes over at commit, if the engine changes. Unless <see cref="HasIncoming"/> is set, the new
+    /// engine continues with the same file.
     /// </summary>
     internal Engine? Successor { get; private set; }
 
@@ -65,12 +65,12 @@ internal sealed partial class BatchTransaction(
 
     /// <summary>Applies a command.</summary>
     /// <param name="command">The command, which is retained until the commit.</param>
-    /// <param name="at">Its log position, timestamp and seed.</param>
+    /// <param name="at">The command's log position, timestamp and seed.</param>
     /// <returns>The result, which is final once the batch is committed.</returns>
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal byte[] Apply(ReadOnlyMemory<byte> command, in AppliedAt at)
     {
-        agreement.EnsureCurrent();
+        engineConfig.EnsureCurrent();
         LastTime = at.Time;
         if (AuthorizeSender(ref command) is { } rejection)
         {
@@ -81,7 +81,7 @@ internal sealed partial class BatchTransaction(
         {
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
             return kind == SqlCommandKind.Agree ? Agree(body)
-                : agreement.InForce is null ? _executor.RefuseUnread(Refusals.NotAgreed)
+                : engineConfig.InForce is null ? _executor.RefuseUnread(Refusals.NotAgreed)
                 : kind == SqlCommandKind.As
                     ? ApplyAs(SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner), inner, at)
                 : IsRequest(kind) ? ApplyRequest(kind, body, at, user: null)
@@ -95,10 +95,10 @@ internal sealed partial class BatchTransaction(
                 : CommandParts.Are(kind) ? ApplyPart(kind, body, at, user: null)
                 : Load(kind, body, at);
         }
-        catch (SqlFormatException damaged)
+        catch (SqlFormatException exception)
         {
             // A client can send arbitrary bytes. Every node sees the same bytes, so this rejection is deterministic.
-            return _executor.RefuseUnread(damaged.Message);
+            return _executor.RefuseUnread(exception.Message);
         }
     }
 
@@ -132,8 +132,8 @@ internal sealed partial class BatchTransaction(
     }
 
     /// <summary>
-    /// Copies the entries' commands so that the transaction can stay open for more entries. Returns false if it must be
-    /// committed now.
+    /// Copies the entries' commands so that the transaction can stay open for more entries. Returns false if the
+    /// transaction must be committed now.
     /// </summary>
     /// <exception cref="SqliteException">A file operation failed, so earlier results may be wrong.</exception>
     internal bool TryKeep()
@@ -194,9 +194,9 @@ internal sealed partial class BatchTransaction(
                     $"{user} lacks the permissions read and write for all tables, which this takes"
                 );
         }
-        catch (SqlFormatException damaged)
+        catch (SqlFormatException exception)
         {
-            answer = _executor.RefuseUnread(damaged.Message);
+            answer = _executor.RefuseUnread(exception.Message);
         }
 
         return SqlAnswerCodec.WithOwner(user, answer);
@@ -246,28 +246,28 @@ internal sealed partial class BatchTransaction(
             : new AuthorizerPermissionCheck(account, user, session.Triggers());
     }
 
-    // Each part is alone in its batch, like the chunks of an upload. So is the assembled command, which therefore never
-    // causes other entries to be replayed.
+    // Each part is the only entry in its batch, like the chunks of an upload. So is the assembled command, which
+    // therefore never causes other entries to be replayed.
     private byte[] ApplyPart(SqlCommandKind kind, ReadOnlyMemory<byte> body, in AppliedAt at, string? user)
     {
-        string? why;
+        string? error;
         switch (kind)
         {
             case SqlCommandKind.PartsBegin:
                 int size = CommandParts.ReadBegin(body);
                 Open();
-                why = _parts.Begin(size, user, at);
+                error = _parts.Begin(size, user, at);
                 break;
             case SqlCommandKind.Part:
-                (long place, int number, ReadOnlyMemory<byte> bytes) = CommandParts.ReadPart(body);
+                (long beginIndex, int number, ReadOnlyMemory<byte> bytes) = CommandParts.ReadPart(body);
                 Open();
-                why = _parts.Add(place, number, bytes.Span, user);
+                error = _parts.Add(beginIndex, number, bytes.Span, user);
                 break;
             default:
                 long whole = CommandParts.ReadEnd(body);
                 Open();
-                why = _parts.Assemble(whole, user, out byte[] command);
-                if (why is null)
+                error = _parts.Assemble(whole, user, out byte[] command);
+                if (error is null)
                 {
                     byte[] answer = ApplyWhole(command, at, user);
                     _parts.Forget(whole);
@@ -277,7 +277,7 @@ internal sealed partial class BatchTransaction(
                 break;
         }
 
-        return why is null ? _executor.DoneResult() : _executor.RefuseUnread(why);
+        return error is null ? _executor.DoneResult() : _executor.RefuseUnread(error);
     }
 
     private byte[] ApplyWhole(ReadOnlyMemory<byte> command, in AppliedAt at, string? user)
@@ -302,14 +302,14 @@ internal sealed partial class BatchTransaction(
 
             return _executor.RefuseUnread("only statements and transactions may come in parts");
         }
-        catch (SqlFormatException damaged)
+        catch (SqlFormatException exception)
         {
-            return _executor.RefuseUnread(damaged.Message);
+            return _executor.RefuseUnread(exception.Message);
         }
     }
 
-    // Each such statement restarts the batch. Without a limit, one request containing many of them would stall every
-    // node for hours.
+    // Each statement that rolls back the transaction restarts the batch. Without a limit, one request containing many
+    // such statements would stall every node for hours.
     private static void Skip(List<SkippedStatement> skipped, SkippedStatement lost) =>
         skipped.Add(
             skipped.Count < LostTransactionsMax
@@ -323,14 +323,14 @@ internal sealed partial class BatchTransaction(
                 }
         );
 
-    // Alone in its batch, so it never causes other entries to be replayed.
+    // This command is the only entry in its batch, so it never causes other entries to be replayed.
     private byte[] RunLoaded(ReadOnlyMemory<byte> body, in AppliedAt at)
     {
         (ReadOnlyMemory<byte> hash, long stepBudget) = Upload.ReadRun(body);
         Open();
-        if (loads.WhyNotRun(hash, at) is { } why)
+        if (loads.WhyNotRun(hash, at) is { } error)
         {
-            return _executor.RefuseUnread(why);
+            return _executor.RefuseUnread(error);
         }
 
         var entry = new Entry(SqlCommandKind.LoadRun, default, at, rights: null) { StepBudget = stepBudget };
@@ -357,7 +357,8 @@ internal sealed partial class BatchTransaction(
             if (end.Answer is null || !end.Answer.AsSpan().SequenceEqual(entry.Answer))
             {
                 throw new InvalidOperationException(
-                    $"The entry at {entry.At.Index} was applied anew, because a later one rolled its transaction back, and answered otherwise than before."
+                    $"Nondeterministic result: entry {entry.At.Index} was reapplied because a later entry rolled "
+                        + "back the batch's transaction, and returned a different result than before."
                 );
             }
         }
@@ -391,21 +392,22 @@ internal sealed partial class BatchTransaction(
         }
     }
 
-    // Alone in its batch, so that later commands are authorized against committed accounts.
+    // This command is the only entry in its batch, so that later commands are authorized against committed accounts.
     private byte[] ChangeAccounts(ReadOnlyMemory<byte> body, in AppliedAt at)
     {
         AccountChange change = AccountCodec.ReadChange(body);
         Open();
-        if (accounts.Apply(session, change, at) is { } why)
+        if (accounts.Apply(session, change, at) is { } error)
         {
-            return _executor.RefuseUnread(why);
+            return _executor.RefuseUnread(error);
         }
 
         _changesAccounts = true;
         return _executor.DoneResult();
     }
 
-    // Also alone in its batch: the zone takes effect at commit, and so applies to every later statement.
+    // This command is the only entry in its batch: the time zone takes effect at commit, and so applies to every later
+    // statement.
     private byte[] ChangeTimeZone(ReadOnlyMemory<byte> body)
     {
         SqlTimeZone zone = SqlCommandCodec.ReadTimeZone(body, out bool isFirst);
@@ -419,7 +421,8 @@ internal sealed partial class BatchTransaction(
         return _executor.DoneResult();
     }
 
-    // Alone in its batch, so that a later entry that rolls the batch back can't undo it.
+    // This command is the only entry in its batch, so that a later entry that rolls back the batch can't undo the
+    // setting.
     private byte[] ChangeDropTableCascade(ReadOnlyMemory<byte> body)
     {
         bool isOn = SqlCommandCodec.ReadDropTableCascade(body);
@@ -433,17 +436,17 @@ internal sealed partial class BatchTransaction(
     {
         Fingerprint proposed = SqlCommandCodec.ReadFingerprint(body);
         Open();
-        if (agreement.Propose(session, proposed) is { } why)
+        if (engineConfig.Propose(session, proposed) is { } error)
         {
-            return _executor.RefuseUnread(why);
+            return _executor.RefuseUnread(error);
         }
 
-        // A node that joins with an empty disk starts with its configured engine. The cluster may have been
+        // A node that joins with an empty disk starts with the locally configured engine. The cluster may have been
         // bootstrapped with older rules, or without foreign keys.
-        Successor = agreement.OtherSettings();
+        Successor = engineConfig.OtherSettings();
         if (Successor is null)
         {
-            agreement.EnsureCurrent();
+            engineConfig.EnsureCurrent();
         }
 
         return _executor.DoneResult();
@@ -453,44 +456,44 @@ internal sealed partial class BatchTransaction(
     {
         Fingerprint offered = SqlCommandCodec.ReadOffer(body, out NodeId node);
         Open();
-        agreement.Offer(session, node, offered);
+        engineConfig.Offer(session, node, offered);
         return _executor.DoneResult();
     }
 
     private byte[] Renew(ReadOnlyMemory<byte> body)
     {
         Fingerprint next = SqlCommandCodec.ReadRenewal(body, out string inForce);
-        string? why = agreement.WhyNot(inForce, next);
-        if (why is not null)
+        string? error = engineConfig.WhyNot(inForce, next);
+        if (error is not null)
         {
-            return _executor.RefuseUnread(why);
+            return _executor.RefuseUnread(error);
         }
 
-        Engine successor = agreement.Successor(next);
-        if (successor.OnlyHasNewerRulesThan(agreement.Current))
+        Engine successor = engineConfig.Successor(next);
+        if (successor.OnlyHasNewerRulesThan(engineConfig.Current))
         {
-            why = SwitchEngine(successor, next);
+            error = SwitchEngine(successor, next);
         }
         else
         {
-            why = succession.Prepare(successor, next);
-            (HasIncoming, Successor) = why is null ? (true, successor) : (false, null);
+            error = upgrade.Prepare(successor, next);
+            (HasIncoming, Successor) = error is null ? (true, successor) : (false, null);
         }
 
-        if (why is not null)
+        if (error is not null)
         {
-            agreement.RecordRefusal($"because {why}");
+            engineConfig.RecordRefusal($"because {error}");
         }
 
-        return why is null ? _executor.DoneResult() : _executor.RefuseUnread(why);
+        return error is null ? _executor.DoneResult() : _executor.RefuseUnread(error);
     }
 
     private string? SwitchEngine(Engine successor, Fingerprint next)
     {
         Open();
         session.Entry.Begin();
-        string? why = StaleIndexes.Rebuild(session.Connection, session.Rules, successor.Rules);
-        if (why is null)
+        string? error = StaleIndexes.Rebuild(session.Connection, session.Rules, successor.Rules);
+        if (error is null)
         {
             session.Entry.Release();
             ClusterEngineConfig.Write(session.Connection, next);
@@ -501,13 +504,13 @@ internal sealed partial class BatchTransaction(
             session.Entry.Undo();
         }
 
-        return why;
+        return error;
     }
 
-    // Each of these commands is alone in its batch, so another entry's rollback never replays it.
+    // Each upload command is the only entry in its batch, so it is never replayed after another entry's rollback.
     private byte[] Load(SqlCommandKind kind, ReadOnlyMemory<byte> body, in AppliedAt at)
     {
-        string? why = null;
+        string? error = null;
         switch (kind)
         {
             case SqlCommandKind.LoadBegin:
@@ -518,17 +521,17 @@ internal sealed partial class BatchTransaction(
             case SqlCommandKind.LoadPiece:
                 (ReadOnlyMemory<byte> hash, long offset, ReadOnlyMemory<byte> bytes) = Upload.ReadPiece(body);
                 Open();
-                why = loads.Add(hash, offset, bytes, at);
+                error = loads.Add(hash, offset, bytes, at);
                 break;
             default:
                 ReadOnlyMemory<byte> name = Upload.ReadEnd(body);
                 Open();
-                why = loads.End(name, at);
-                HasIncoming = why is null;
+                error = loads.End(name, at);
+                HasIncoming = error is null;
                 break;
         }
 
-        return why is null ? _executor.DoneResult() : _executor.RefuseUnread(why);
+        return error is null ? _executor.DoneResult() : _executor.RefuseUnread(error);
     }
 
     private byte[] Vacuum(in AppliedAt at)
@@ -536,7 +539,7 @@ internal sealed partial class BatchTransaction(
         if (_isOpen)
         {
             throw new InvalidOperationException(
-                "A VACUUM came in the middle of a batch, though it said that it stands alone."
+                "A VACUUM command must be the only entry in its batch, but the batch's transaction is already open."
             );
         }
 
@@ -550,7 +553,7 @@ internal sealed partial class BatchTransaction(
             _hasVacuumed = true;
             session.ThrowIfFileFailed();
 
-            // A cached statement would detect the change itself, but take more steps than a freshly prepared one.
+            // A cached statement would detect the schema change, but take more steps than a freshly prepared one.
             session.ReloadSchema();
             return _executor.DoneResult();
         }
@@ -595,7 +598,7 @@ internal sealed partial class BatchTransaction(
         internal string? Unbuilt { get; set; }
 
         /// <summary>Whether SQLite has already reported corruption once for this entry.</summary>
-        internal bool HasMetDamage { get; set; }
+        internal bool SawCorruption { get; set; }
 
         internal byte[]? Answer { get; set; }
 

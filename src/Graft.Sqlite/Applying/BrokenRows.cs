@@ -5,8 +5,8 @@ namespace Graft.Sqlite;
 /// must be one of them.
 /// </summary>
 /// <remarks>
-/// A row is identified by a hash of its primary key and a hash of its dangling values. Migrations recreate tables, so
-/// afterwards a row may be in a different or renamed table, or have a different rowid.
+/// A row is identified by two hashes: one of the primary key and one of the dangling values. Migrations recreate
+/// tables, so afterwards a row may be in a different or renamed table, or have a different rowid.
 /// </remarks>
 internal sealed class BrokenRows
 {
@@ -20,7 +20,7 @@ internal sealed class BrokenRows
     internal IReadOnlySet<ulong> Wanted => _unknown.Select(static each => each.Row.Value).ToHashSet();
 
     /// <summary>Records a violation that existed before the request.</summary>
-    /// <param name="table">The folded table name.</param>
+    /// <param name="table">The case-folded table name.</param>
     /// <param name="row">The violating row.</param>
     internal void Add(string table, ForeignKeyViolation row)
     {
@@ -33,13 +33,13 @@ internal sealed class BrokenRows
     }
 
     /// <summary>Matches a violation found after the request against the earlier ones.</summary>
-    /// <param name="table">The folded table name.</param>
+    /// <param name="table">The case-folded table name.</param>
     /// <param name="row">The violating row.</param>
-    /// <param name="where">The description to report if the violation is new.</param>
+    /// <param name="description">The description to report if the violation is new.</param>
     /// <param name="mayBeAnother">
     /// Whether the request changed the schema, so that the key may now belong to a different row.
     /// </param>
-    internal void Match(string table, ForeignKeyViolation row, string where, bool mayBeAnother)
+    internal void Match(string table, ForeignKeyViolation row, string description, bool mayBeAnother)
     {
         int at = _before.TryGetValue(table, out Table? known) ? known.Find(row.Key) : -1;
         if (at >= 0 && (!mayBeAnother || known!.Rows[at].Value == row.Value))
@@ -48,7 +48,7 @@ internal sealed class BrokenRows
         }
         else
         {
-            _unknown.Add((table, row, where));
+            _unknown.Add((table, row, description));
         }
     }
 
@@ -67,12 +67,13 @@ internal sealed class BrokenRows
 
     /// <summary>Counts the violations that the request introduced, grouped by description.</summary>
     /// <param name="moved">
-    /// For each value hash, the number of earlier violations that are no longer in their original place.
+    /// For each value hash, the number of earlier violations that are no longer found under their original table and
+    /// key.
     /// </param>
     internal Dictionary<string, long> CountNew(Dictionary<ulong, long> moved)
     {
         var broken = new Dictionary<string, long>(StringComparer.Ordinal);
-        foreach ((string table, ForeignKeyViolation row, string where) in _unknown)
+        foreach ((string table, ForeignKeyViolation row, string description) in _unknown)
         {
             long left = moved.GetValueOrDefault(row.Value);
             if (left > 0)
@@ -81,7 +82,7 @@ internal sealed class BrokenRows
             }
             else if (!_before.TryGetValue(table, out Table? known) || known.Find(row.Key) < 0)
             {
-                broken[where] = broken.GetValueOrDefault(where) + 1;
+                broken[description] = broken.GetValueOrDefault(description) + 1;
             }
         }
 

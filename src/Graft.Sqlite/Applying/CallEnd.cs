@@ -12,12 +12,12 @@ internal enum CallEnd
     /// </summary>
     Rises,
 
-    /// <summary>The transaction cannot continue. It has been rolled back, and the result gives the reason.</summary>
+    /// <summary>The transaction cannot continue and has been rolled back. The result gives the reason.</summary>
     Refused,
 
     /// <summary>A statement rolled back the underlying SQLite transaction, as <c>OR ROLLBACK</c> does.</summary>
     Lost,
 
-    /// <summary>The result differs from the original run. The transaction is left as it was after the call.</summary>
+    /// <summary>The result differs from the original run. The transaction is not rolled back yet.</summary>
     Differs,
 }

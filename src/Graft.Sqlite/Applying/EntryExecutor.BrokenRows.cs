@@ -30,20 +30,20 @@ internal sealed partial class EntryExecutor
         var moved = new Dictionary<ulong, long>();
         foreach (string table in rows.Tables)
         {
-            Dictionary<ulong, ulong> gone = [];
+            Dictionary<ulong, ulong> missing = [];
             foreach (ForeignKeyViolation row in rows.Unmatched(table, wanted))
             {
-                gone[row.Key] = row.Value;
+                missing[row.Key] = row.Value;
             }
 
-            // A row that still exists was repaired rather than moved. If the table was recreated, there is no way to
-            // know.
-            if (!hasNewSchema && gone.Count > 0)
+            // A row that still exists was repaired rather than moved. After a schema change the table may have been
+            // recreated, so the two cases can't be distinguished.
+            if (!hasNewSchema && missing.Count > 0)
             {
-                ForgetRowsOf(table, gone);
+                ForgetRowsOf(table, missing);
             }
 
-            foreach (ulong value in gone.Values)
+            foreach (ulong value in missing.Values)
             {
                 moved[value] = moved.GetValueOrDefault(value) + 1;
             }
@@ -54,7 +54,7 @@ internal sealed partial class EntryExecutor
             : null;
     }
 
-    private void EachBrokenRow(bool skipsMissingTables, Action<string, ForeignKeyViolation, string> take)
+    private void EachBrokenRow(bool skipsMissingTables, Action<string, ForeignKeyViolation, string> onViolation)
     {
         foreach (string name in TableShape.Column(session.Connection, BrokenKeys.Tables))
         {
@@ -69,7 +69,7 @@ internal sealed partial class EntryExecutor
             {
                 if (!skipsMissingTables || !SkipsMismatchedKeys)
                 {
-                    take(folded, default, counted.Keys.Last());
+                    onViolation(folded, default, counted.Keys.Last());
                 }
 
                 continue;
@@ -92,7 +92,7 @@ internal sealed partial class EntryExecutor
                 {
                     PayForHash(row, table.KeyColumns + reference.Count);
                     _meter.Pay(BrokenRows.StepsEach);
-                    take(
+                    onViolation(
                         folded,
                         new ForeignKeyViolation(
                             ForeignKeyViolation.KeyOf(reference.Columns, row, table.KeyColumns),
@@ -105,7 +105,7 @@ internal sealed partial class EntryExecutor
         }
     }
 
-    // Removes the rows that are still in the table, leaving those that are gone.
+    // Removes from the dictionary the rows that still exist in the table.
     private void ForgetRowsOf(string name, Dictionary<ulong, ulong> rows)
     {
         ReferringTable table = ReferringTable.Read(session.Connection, name);

@@ -14,7 +14,7 @@ internal sealed partial class EntryExecutor
 
     private readonly OpenCalls _calls = new();
 
-    /// <summary>Whether the executor runs on a fork, which is never committed.</summary>
+    /// <summary>Whether the executor runs on a fork: a private copy of the database that is never committed.</summary>
     internal bool IsForked { get; init; }
 
     /// <inheritdoc cref="OpenCalls.Pieces"/>
@@ -23,12 +23,13 @@ internal sealed partial class EntryExecutor
         set => _calls.Pieces = value;
     }
 
-    /// <summary>The value level that the call needs.</summary>
+    /// <summary>The value level (see <see cref="EntryMeter"/>) that the call needs.</summary>
     internal int Level => _level;
 
     /// <summary>
-    /// Whether the calls after a retried call start at its level. If the retry is not due to its values, the later
-    /// calls were cheaper on the originating node, where they ran after the retry.
+    /// Whether the calls after a retried call start at that call's value level. If the retry had a cause other than
+    /// long values, the later calls keep their own levels, as they did on the originating node, where they ran after
+    /// the retry.
     /// </summary>
     internal bool RaisesLaterCalls(TransactionCall call) => _level > call.Level || !session.Rules.KeepsLevels;
 
@@ -62,7 +63,7 @@ internal sealed partial class EntryExecutor
 
     /// <summary>Begins an interactive transaction inside the batch's transaction.</summary>
     /// <param name="head">The transaction's settings.</param>
-    /// <param name="isAgain">Whether this is a retry of the transaction from its start.</param>
+    /// <param name="isAgain">Whether this is a retry of the transaction from the start.</param>
     internal void BeginCalls(in TransactionHead head, bool isAgain)
     {
         _head = new SqlCommandHead(
@@ -92,7 +93,7 @@ internal sealed partial class EntryExecutor
         _foreignKeys.Set(isOff: true);
     }
 
-    /// <summary>Runs a call. Its result remains available until the next call.</summary>
+    /// <summary>Runs a call. The result remains available until the next call.</summary>
     /// <param name="call">The call. An empty body checks whether the transaction could be committed now.</param>
     /// <exception cref="SqlFormatException">The call is malformed; nothing was executed.</exception>
     /// <exception cref="SqliteException">An error local to this node. The state is now unknown.</exception>
@@ -180,24 +181,24 @@ internal sealed partial class EntryExecutor
     }
 
     /// <summary>Returns the result of a command that is rejected without running.</summary>
-    internal byte[] RefuseWhole(SkippedStatement refused)
+    internal byte[] RefuseWhole(SkippedStatement rejection)
     {
         _answer.Begin(SqlFormat.CommandAnswerBytesMax);
-        return _answer.Refuse(refused.Steps, refused.Code, Encoding.UTF8.GetBytes(refused.Message));
+        return _answer.Refuse(rejection.Steps, rejection.Code, Encoding.UTF8.GetBytes(rejection.Message));
     }
 
     /// <summary>Handles a call that rolled back the batch's transaction.</summary>
     /// <returns>
-    /// The rejection to return when the batch is replayed, or the statement to skip in the replay. An exhausted budget
-    /// keeps its own error.
+    /// The rejection to return when the batch is replayed, or the statement to skip in the replay. If the budget was
+    /// exhausted, the original error is kept.
     /// </returns>
-    internal SkippedStatement EndLost(int code, string why)
+    internal SkippedStatement EndLost(int code, string reason)
     {
         SkippedStatement lost = _lost!;
         ForgetCalls();
         return lost.FailsAlone ? lost
             : lost.Ordinal == SkippedStatement.Whole && !HasLongAnswer ? lost with { Steps = ReportedSteps }
-            : new SkippedStatement(SkippedStatement.Whole, code, why, ReportedSteps, default);
+            : new SkippedStatement(SkippedStatement.Whole, code, reason, ReportedSteps, default);
     }
 
     /// <summary>Keeps the transaction's changes.</summary>
@@ -214,7 +215,7 @@ internal sealed partial class EntryExecutor
 
     /// <summary>Rolls back the transaction's changes, unless that has already happened.</summary>
     /// <returns>The rejection of the commit command.</returns>
-    internal byte[] UndoCalls(int code, string why)
+    internal byte[] UndoCalls(int code, string reason)
     {
         if (_calls.AreOpen)
         {
@@ -223,7 +224,7 @@ internal sealed partial class EntryExecutor
         }
 
         _answer.Begin(SqlFormat.CommandAnswerBytesMax);
-        return _answer.Refuse(ReportedSteps, code, Encoding.UTF8.GetBytes(why));
+        return _answer.Refuse(ReportedSteps, code, Encoding.UTF8.GetBytes(reason));
     }
 
     /// <summary>Resets the connection for a new transaction after the SQLite transaction was rolled back.</summary>
@@ -240,8 +241,8 @@ internal sealed partial class EntryExecutor
         return hasChanged;
     }
 
-    // A call with expected row counts is atomic, and the transaction continues if it fails. Anything that aborts the
-    // transaction also rolls back the call.
+    // A call with expected row counts is atomic, and the transaction continues if the call fails. Anything that aborts
+    // the transaction also rolls back the call.
     private void EndUnit()
     {
         if (_lost is not null || _mustRetry || Refusal is not null)
@@ -349,7 +350,7 @@ internal sealed partial class EntryExecutor
         (_calls.AreOpen, _authorizer.IsInteractive) = (false, false);
     }
 
-    // FTS4 flushes its pending data here too, as it does at our own savepoints.
+    // FTS4 flushes pending data at a client's savepoint, just as at Graft's own savepoints.
     private void ChangeSavepoint(SqliteStatement statement, StatementTraits traits)
     {
         if (_head.ExpectsRowCounts)

@@ -53,7 +53,7 @@ internal sealed partial class EntryExecutor
     }
 
     // The level follows from the longest value known in advance. SQLite checks a literal's length only on first use, so
-    // a cached statement would not detect it.
+    // a cached statement would not detect a literal that is too long.
     private int LevelOf(StatementTraits traits, in SqlCost cost)
     {
         int longest = Math.Max(Math.Max(_binder.Longest, cost.Longest), session.Costs.LongestLiteral);
@@ -67,9 +67,10 @@ internal sealed partial class EntryExecutor
             : EntryMeter.LevelFor(longest, _level, session.Rules.ValueLevelMax);
     }
 
-    // SQLite also takes "text" for a string, and after DEFAULT any identifier. It checks a string against the limit on
-    // values only until the check has passed once (OP_String8 in vdbe.c). The limit must therefore admit every token,
-    // or a cached statement would pass where a new one needs a higher level. Call this after measuring the statement.
+    // SQLite also accepts "text" as a string, and after DEFAULT any identifier. A string is checked against the value
+    // length limit only until the check has passed once (OP_String8 in vdbe.c). The limit must therefore admit every
+    // token, or a cached statement would pass where a new one needs a higher level. Call this after measuring the
+    // statement.
     private SqlCost WithLongTokens(in SqlCost cost, bool isCached)
     {
         int longest = Math.Max(session.Measure.LongestToken, session.Costs.LongestToken);
@@ -78,19 +79,19 @@ internal sealed partial class EntryExecutor
             return cost with { Longest = Math.Max(cost.Longest, longest) };
         }
 
-        // Older rule sets behave like a node that has the statement cached, which keeps acknowledged writes.
+        // Older rule sets behave like a node that has the statement cached, which preserves acknowledged writes.
         return isCached ? cost with { MinValueBytes = longest } : cost;
     }
 
-    /// <summary>The steps that the last entry used, whether or not it was rejected.</summary>
+    /// <summary>The steps that the last entry used, even if the entry was rejected.</summary>
     internal long StepsTaken => _meter.Used;
 
-    // The number of a statement's steps that count as one.
+    // The number of a statement's steps that are charged as one.
     private int ShareOf(StatementTraits traits) =>
         traits.HasFlag(StatementTraits.ReadsAllRows) ? session.Rules.StepsOfUpkeep : 1;
 
-    // SQLite's inner statements are not included in the statement's own counter. The hook counts both, in whole
-    // thousands.
+    // The steps that SQLite's inner statements took to check existing rows. The statement's own counter excludes them.
+    // The progress handler counts both, in whole thousands.
     private long StepsOfCheck(SqliteStatement statement) =>
         !_authorizer.HasCheckedRows ? 0 : Math.Max(0, session.Hooks.StepsSeen - statement.Steps);
 
@@ -136,10 +137,10 @@ internal sealed partial class EntryExecutor
 
     private void EndTooLong(SqliteStatement statement, int level, in SqlCost cost)
     {
-        int most = BytesOf(cost, level);
-        if (most < EntryMeter.BytesAt(level))
+        int valueBytesMax = BytesOf(cost, level);
+        if (valueBytesMax < EntryMeter.BytesAt(level))
         {
-            EndRefused(statement, ResultCode.TooBig, Refusals.TooManyLongValues(cost.Words, most));
+            EndRefused(statement, ResultCode.TooBig, Refusals.TooManyLongValues(cost.Words, valueBytesMax));
             return;
         }
 

@@ -1,20 +1,21 @@
 namespace Graft.Sqlite;
 
 /// <content>
-/// <c>DROP TABLE</c> without effects on other tables (docs/internals/sqlite.md, F4). If foreign keys are on while it is
-/// compiled, SQLite adds a <c>DELETE</c> of all rows with its foreign key actions (sqlite3FkDropTable in fkey.c).
+/// <c>DROP TABLE</c> without effects on other tables (docs/internals/sqlite.md, F4). If foreign keys are on while the
+/// statement is compiled, SQLite adds a <c>DELETE</c> of all rows, which runs foreign key actions (sqlite3FkDropTable
+/// in fkey.c).
 /// </content>
 internal sealed partial class EntryExecutor
 {
     // The setting is read from the database, so that the writer, a transaction's fork and a replay all agree.
     private bool DropsWithoutCascade => session.Rules.DropsWithoutCascade && !session.ReadDropTableCascade();
 
-    // A rebuild creates the indexes of the new table last, perhaps in a later request. Until then, SQLite can't check
-    // a key that needs one of them ("foreign key mismatch"). Rejecting this step would strand the migration after its
-    // DROP TABLE.
+    // A table rebuild creates the indexes of the new table last, perhaps in a later request. Until then, SQLite can't
+    // check a foreign key that needs one of those indexes ("foreign key mismatch"). Rejecting this step would leave the
+    // migration stuck after the DROP TABLE.
     private bool SkipsMismatchedKeys => _foreignKeys.MayBeRebuilding && DropsWithoutCascade;
 
-    // Call it before the first statement of the text is compiled.
+    // Must be called before the first statement of the text is compiled.
     private void SuspendKeysIfRebuilding(ReadOnlySpan<byte> sql)
     {
         if (!session.Rules.DropsWithoutCascade || !session.EnforcesForeignKeys)
@@ -29,19 +30,19 @@ internal sealed partial class EntryExecutor
             return;
         }
 
-        // A rebuild that renames the old table first relies on legacy_alter_table to leave references to it unchanged.
-        // SQLite does that only while foreign keys are off (renameTableFunc in alter.c).
+        // A rebuild that renames the old table first relies on legacy_alter_table to leave references to that table
+        // unchanged. SQLite does that only while foreign keys are off (renameTableFunc in alter.c).
         bool isDrop = RebuildStatements.IsDropTable(sql);
         if ((isDrop || (_modes.KeepsReferences && RebuildStatements.IsRenameTable(sql))) && DropsWithoutCascade)
         {
-            // An account with limited rights can't drop a table, and must not trigger a check of all tables.
+            // An account with limited permissions can't drop a table, and must not trigger a check of all tables.
             _foreignKeys.IsCountStale |= isDrop && _authorizer.Rights is null && session.HasOpenForeignKeys();
             _foreignKeys.SuspendForStatement();
         }
     }
 
-    // Whether deferred violations forbid a commit. SQLite's counter still includes those that disappeared with a
-    // dropped table, because only the implicit DELETE would have subtracted them. In that case the rows decide.
+    // Whether deferred violations prevent a commit. SQLite's counter still includes violations that disappeared with a
+    // dropped table, because only the implicit DELETE would have subtracted them. In that case, check the rows instead.
     private bool HasDeferredViolations()
     {
         if (

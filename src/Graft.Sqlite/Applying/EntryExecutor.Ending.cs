@@ -13,9 +13,9 @@ internal sealed partial class EntryExecutor
         && !(_calls.AreOpen ? _head.ExpectsRowCounts : IsAtomic)
         && !traits.HasFlag(StatementTraits.DefersForeignKeys);
 
-    // A statement that an immediate foreign key forbids may leave what it has added to the count of deferred ones, so
-    // that SQLite refuses the COMMIT although no row is broken. A key to a shadow table fails inside a virtual table,
-    // where SQLite may have no statement journal, and leaves the index partly changed.
+    // A statement that violates an immediate foreign key may leave SQLite's counter of deferred violations too high, so
+    // that SQLite rejects the COMMIT although no row violates a key. A foreign key that references a shadow table fails
+    // inside a virtual table, where SQLite may have no statement journal, and leaves the index partly changed.
     private bool IsUndoneBySqlite(int code, SqliteStatement statement) =>
         session.Rules.UndoesWholeStatements
             ? ErrorClass.IsConflict(code, statement)
@@ -25,12 +25,12 @@ internal sealed partial class EntryExecutor
                 )
             : ResultCode.Primary(code) == ResultCode.Constraint;
 
-    // Whether we, rather than SQLite, roll back this failed statement on its own.
+    // Whether Graft, rather than SQLite, rolls back just this failed statement.
     private bool IsUndoneAlone(int code, SqliteStatement statement, StatementTraits traits) =>
         !IsUndoneBySqlite(code, statement) && (MayFailAlone(statement, traits) || (!IsAtomic && !_inTransaction));
 
-    // If SQLite has rolled back a table that an FTS3 index created during a statement, the index still looks for it at
-    // COMMIT (IndexMerges). We can no longer reach the index, so the batch is replayed without the statement.
+    // If SQLite has rolled back a table that an FTS3 index created during a statement, the index still looks for that
+    // table at COMMIT (IndexMerges). We can no longer reach the index, so the batch is replayed without the statement.
     private bool MustLoseTransaction() =>
         !IsForked && _authorizer.ImplicitlyCreated is { } table && !session.Connection.IsAutocommit && !HasTable(table);
 
@@ -64,38 +64,38 @@ internal sealed partial class EntryExecutor
 
         // Only a constraint conflict may leave changes that must be kept, unless they violate a foreign key, which then
         // becomes the error.
-        bool keeps = IsUndoneBySqlite(code, statement);
+        bool keepsChanges = IsUndoneBySqlite(code, statement);
         if (isSaved)
         {
-            EndSaved(keeps);
+            EndSaved(keepsChanges);
         }
-        else if (!keeps && mayFailAlone)
+        else if (!keepsChanges && mayFailAlone)
         {
             // Such errors are rare, and every savepoint makes full-text indexes flush. So savepoints are added only
             // now, by retrying the entry with them from this statement on.
             (_modes.SavesFrom, _mustRetry) = (ordinal, true);
             return;
         }
-        else if (!keeps && guarded)
+        else if (!keepsChanges && guarded)
         {
             UndoWithin(session.Single);
             ForgetPragma();
         }
-        else if (!keeps && !IsAtomic && !_inTransaction)
+        else if (!keepsChanges && !IsAtomic && !_inTransaction)
         {
             UndoWithin(session.Entry);
             session.Entry.Begin();
         }
 
-        if (!keeps || !guarded || EndSingle(mark: null))
+        if (!keepsChanges || !guarded || EndSingle(mark: null))
         {
             Fail(code, message == "cannot VACUUM from within a transaction" ? Refusals.VacuumAmong : message);
         }
     }
 
-    private void EndSaved(bool keeps)
+    private void EndSaved(bool keepsChanges)
     {
-        if (keeps)
+        if (keepsChanges)
         {
             session.Single.Release();
         }
@@ -107,28 +107,25 @@ internal sealed partial class EntryExecutor
 
     // Rejects the whole request. An unfinished statement may roll back the batch's transaction: either one that was
     // interrupted, or one whose result rows were not all read (observed with a full-text index).
-    private void EndRefused(SqliteStatement statement, int code, string why)
+    private void EndRefused(SqliteStatement statement, int code, string reason)
     {
         statement.Reset();
         if (session.Vfs.SawFailure)
         {
-            throw new SqliteException(
-                ResultCode.InputOutput,
-                "A call to a file has failed in a statement that was ended early."
-            );
+            throw new SqliteException(ResultCode.InputOutput, "I/O error while a statement was being aborted.");
         }
 
         if (session.Connection.IsAutocommit)
         {
-            _lost = new SkippedStatement(SkippedStatement.Whole, code, why, _meter.Used, default);
+            _lost = new SkippedStatement(SkippedStatement.Whole, code, reason, _meter.Used, default);
         }
         else if (MustLoseTransaction())
         {
-            _lost = new SkippedStatement(SkippedStatement.Whole, code, why, ReportedSteps, default);
+            _lost = new SkippedStatement(SkippedStatement.Whole, code, reason, ReportedSteps, default);
         }
         else
         {
-            Refuse(code, why);
+            Refuse(code, reason);
         }
     }
 
@@ -173,12 +170,13 @@ internal sealed partial class EntryExecutor
 
         if (session.Hooks.SawLastRowId)
         {
-            // The row was written between two statements, when a full-text index flushed its pending data.
+            // The row with the maximum rowid was written between two statements, when a full-text index flushed pending
+            // data.
             Refuse(ResultCode.Constraint, Refusals.LastRowId);
         }
         else if (_failed && IsAtomic)
         {
-            // The request is rolled back for its own error, so no other rule applies.
+            // The request is rolled back because of a failed statement, so no other rule applies.
             _inTransaction = false;
         }
         else if (_inTransaction)
@@ -211,16 +209,16 @@ internal sealed partial class EntryExecutor
         {
             Refuse(ResultCode.Error, Refusals.CostlyView);
         }
-        else if (_traits.HasFlag(StatementTraits.Alters) && session.HasForeignOwnNames())
+        else if (_traits.HasFlag(StatementTraits.Alters) && session.HasReservedNameConflict())
         {
             Refuse(ResultCode.Authorization, $"{Refusals.Own}. Nothing of the request has taken effect");
         }
         else if (
             _traits.HasFlag(StatementTraits.ChangesSchema)
-            && (session.FindReservedName() ?? session.FindKeyToOwnTable()) is { } why
+            && (session.FindReservedName() ?? session.FindKeyToOwnTable()) is { } reason
         )
         {
-            Refuse(ResultCode.Authorization, $"{why}. Nothing of the request has taken effect");
+            Refuse(ResultCode.Authorization, $"{reason}. Nothing of the request has taken effect");
         }
     }
 
@@ -265,5 +263,5 @@ internal sealed partial class EntryExecutor
         );
     }
 
-    private void Refuse(int code, string why) => _refused = (code, why);
+    private void Refuse(int code, string reason) => _refused = (code, reason);
 }

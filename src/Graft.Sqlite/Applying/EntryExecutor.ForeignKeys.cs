@@ -10,7 +10,7 @@ internal sealed partial class EntryExecutor
 {
     private readonly ForeignKeySwitch _foreignKeys = new(session);
 
-    // A standalone statement is its own transaction.
+    // Resets the deferred foreign key state, because a statement outside any transaction acts as its own transaction.
     private void RestartKeys()
     {
         if (session.Rules.JudgesKeysByStatement && !_inTransaction && !IsAtomic)
@@ -47,8 +47,9 @@ internal sealed partial class EntryExecutor
         WriteChange(0);
     }
 
-    // New violations roll back the request, but it need not fix existing ones. There are rarely any, so they are
-    // counted only if violations exist now. The request is then retried to count them, as it is for longer values.
+    // New violations roll back the request, but the request need not fix existing ones. Existing violations are rare,
+    // so they are counted only if the request ends with violations. The request is then retried to count them, like a
+    // request that needs a higher value level.
     private void CheckForeignKeys(SqlAnswerMark start)
     {
         if (!_foreignKeys.WasOff || !CanContinue())
@@ -67,9 +68,9 @@ internal sealed partial class EntryExecutor
             return;
         }
 
-        if (NewlyBrokenKeys() is { } worse)
+        if (NewlyBrokenKeys() is { } violations)
         {
-            Fail(ResultCode.ConstraintForeignKey, worse);
+            Fail(ResultCode.ConstraintForeignKey, violations);
         }
     }
 
@@ -114,9 +115,12 @@ internal sealed partial class EntryExecutor
         }
 
         Dictionary<string, long> before = _foreignKeys.BrokenBefore;
-        if (broken.FirstOrDefault(each => each.Value > before.GetValueOrDefault(each.Key)) is { Key: { } where } worse)
+        if (
+            broken.FirstOrDefault(each => each.Value > before.GetValueOrDefault(each.Key)) is
+            { Key: { } description } worse
+        )
         {
-            return MoreRows(worse.Value - before.GetValueOrDefault(where), where);
+            return MoreRows(worse.Value - before.GetValueOrDefault(description), description);
         }
 
         return null;
@@ -148,18 +152,18 @@ internal sealed partial class EntryExecutor
         using SqliteStatement? pragma = session.Connection.PrepareIfValid(
             $"PRAGMA foreign_key_check({TableShape.Quoted(table)})"
         );
-        string? unclear = pragma is null ? session.Connection.Message : ReadRows(pragma, check =>
+        string? checkError = pragma is null ? session.Connection.Message : ReadRows(pragma, check =>
             {
                 string parent = NameText.Of(check.Bytes(2));
                 parents.Add(parent);
-                string where = Missing(table, parent);
-                broken[where] = broken.GetValueOrDefault(where) + 1;
+                string description = Missing(table, parent);
+                broken[description] = broken.GetValueOrDefault(description) + 1;
             });
-        if (unclear is not null)
+        if (checkError is not null)
         {
-            // The foreign key references columns that are not unique, so it cannot be checked and the table cannot be
-            // written.
-            broken[$"of {table} have a key that can't be checked ({unclear})"] = 1;
+            // The foreign key references columns that are not unique, so the key cannot be checked and the table cannot
+            // be written.
+            broken[$"of {table} have a key that can't be checked ({checkError})"] = 1;
         }
         else if (skipsMissingTables && Refusal is null)
         {
@@ -169,39 +173,39 @@ internal sealed partial class EntryExecutor
             }
         }
 
-        return unclear is null;
+        return checkError is null;
     }
 
     private static string Missing(string table, string parent) =>
         $"of {table} refer to rows of {parent} that aren't there";
 
-    private static string MoreRows(long count, string where) =>
+    private static string MoreRows(long count, string description) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Refusals.ForeignKey}: with this request, {count} more rows {where}"
+            $"{Refusals.ForeignKey}: with this request, {count} more rows {description}"
         );
 
-    // Reads rows for the check and charges the steps to the request. Returns SQLite's error message if it rejects the
-    // statement; null on success or if the budget ran out.
-    private string? ReadRows(string sql, Action<SqliteStatement> take)
+    // Reads rows for the check and charges the steps to the request. Returns SQLite's error message if the statement
+    // fails; null on success or if the budget ran out.
+    private string? ReadRows(string sql, Action<SqliteStatement> onRow)
     {
         using SqliteStatement check = session.Connection.Prepare(sql);
-        return ReadRows(check, take);
+        return ReadRows(check, onRow);
     }
 
-    private string? ReadRows(SqliteStatement check, Action<SqliteStatement> take)
+    private string? ReadRows(SqliteStatement check, Action<SqliteStatement> onRow)
     {
         session.Hooks.BeginSteps(_meter.Left * session.Rules.StepsOfUpkeep);
         int code = check.Step();
         for (; code == ResultCode.Row && !_meter.IsSpent; code = check.Step())
         {
-            take(check);
+            onRow(check);
         }
 
         session.Hooks.EndSteps();
-        bool wasCut = session.Hooks.WasInterrupted;
+        bool wasInterrupted = session.Hooks.WasInterrupted;
         _meter.Pay(check.Steps / session.Rules.StepsOfUpkeep);
-        if (wasCut || _meter.IsSpent)
+        if (wasInterrupted || _meter.IsSpent)
         {
             _meter.Spend();
             Refuse(ResultCode.Interrupt, Refusals.OverBudget(_head.StepBudget, session.Rules));

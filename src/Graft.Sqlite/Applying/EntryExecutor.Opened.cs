@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary><content>Checks that can reject a statement after it is compiled.</content></summary>
+/// <summary><content>Checks that can reject a compiled statement.</content></summary>
 internal sealed partial class EntryExecutor
 {
     private readonly StatementGate _gate = new(session.Connection, session.Rules.HidesOwnTables);
@@ -41,14 +41,15 @@ internal sealed partial class EntryExecutor
             return (ResultCode.Authorization, Refusals.Locale);
         }
 
-        // For this case SQLite 3.35 returns arbitrary memory or crashes.
+        // SQLite 3.35 returns arbitrary memory or crashes if a write to a view returns the rowid.
         return traits.HasFlag(StatementTraits.ChangesView) && session.Measure.ReturnsRowId(sql)
             ? (ResultCode.Error, Refusals.ViewRowId)
             : null;
     }
 
     // SQLite's error contains the text of an unnamed CHECK constraint, or the name of an expression index
-    // (sqlite3UniqueConstraint in insert.c). Hide both from an account that may write the table but not read it.
+    // (sqlite3UniqueConstraint in insert.c). Hide both from an account that has write but not read permission on the
+    // table.
     private string WithoutCondition(int code, string message)
     {
         bool isHidden =

@@ -1,9 +1,12 @@
 namespace Graft.Sqlite;
 
-/// <summary><content>Decides what can run on a thread with a default-sized stack.</content></summary>
+/// <summary>
+/// <content>Decides which commands are "shallow", meaning that they can run on a thread with a default-sized
+/// stack.</content>
+/// </summary>
 internal sealed partial class EntryExecutor
 {
-    // SQLite may recompile a statement automatically, with all its triggers and cascades. A chain of a few thousand of
+    // SQLite may recompile a statement automatically, including all triggers and cascades. A chain of a few thousand of
     // them overflows a default stack.
     private const int ObjectsMax = 200;
     private const int SchemaBytesMax = 32 << 10;
@@ -21,8 +24,8 @@ internal sealed partial class EntryExecutor
         && session.Costs.TextBytes <= SchemaBytesMax;
 
     /// <summary>
-    /// Whether a command needs little stack: it has a single, already compiled statement with no inner statements, and
-    /// short values. SQLite processes patterns and JSON recursively, so long values need more stack.
+    /// Whether a command needs little stack, because it consists of a single, already compiled statement with short
+    /// values and no inner statements. SQLite processes patterns and JSON recursively, so long values need more stack.
     /// </summary>
     internal bool IsShallow(ReadOnlyMemory<byte> command)
     {
@@ -46,8 +49,8 @@ internal sealed partial class EntryExecutor
     /// <exception cref="SqlFormatException">The call is malformed.</exception>
     internal bool IsShallowCall(ReadOnlyMemory<byte> call)
     {
-        int most = ValueBytesMax;
-        if (call.Length > most || !HasShallowSchema)
+        int bytesMax = ValueBytesMax;
+        if (call.Length > bytesMax || !HasShallowSchema)
         {
             return false;
         }
@@ -58,8 +61,8 @@ internal sealed partial class EntryExecutor
             || !items.ReadItem()
             || !session.Cache.TryGet(items.Sql.Span, out CachedStatement? cached)
             || cached.Traits.HasFlag(StatementTraits.TouchesVirtual)
-            || cached.Cost.Longest > most
-            || cached.Cost.MinValueBytes > most
+            || cached.Cost.Longest > bytesMax
+            || cached.Cost.MinValueBytes > bytesMax
         )
         {
             return false;
@@ -67,7 +70,7 @@ internal sealed partial class EntryExecutor
 
         while (items.ReadParameter(out _, out SqlValue value))
         {
-            if (value.Length > most)
+            if (value.Length > bytesMax)
             {
                 return false;
             }

@@ -3,19 +3,19 @@ namespace Graft.Sqlite;
 /// <content>Steps a compiled statement.</content>
 internal sealed partial class EntryExecutor
 {
-    // Returns Done or an error code, or sets over if the result became too large. Also counts the rows that the
-    // statement returned, or else changed.
+    // Returns Done or an error code, or sets isTooLarge if the result became too large. Also counts the rows that the
+    // statement returned or, if it has no result columns, changed.
     private int Step(
         SqliteStatement statement,
         StatementTraits traits,
         int level,
         in SqlCost cost,
-        out bool over,
+        out bool isTooLarge,
         out long rows
     )
     {
         int valueBytesMax = BytesOf(cost, level);
-        (over, rows) = (false, 0);
+        (isTooLarge, rows) = (false, 0);
         SqliteLibrary library = session.Connection.Library;
         unsafe
         {
@@ -48,21 +48,21 @@ internal sealed partial class EntryExecutor
                 _answer.BeginColumns(_item, statement, columns);
             }
 
-            bool goesOn = true;
-            while (code == ResultCode.Row && goesOn)
+            bool canContinue = true;
+            while (code == ResultCode.Row && canContinue)
             {
                 WriteRow(statement, traits, columns);
-                goesOn =
+                canContinue =
                     !_answer.IsOverLimit
                     && (
                         !_calls.IsLong
                         || !_answer.IsChunkReady
                         || EmitChunk(statement, columns, (statement.Steps / share) << (2 * level))
                     );
-                code = goesOn ? statement.Step() : code;
+                code = canContinue ? statement.Step() : code;
             }
 
-            over = !goesOn && (_answer.IsOverLimit || _calls.IsOutOfSpace);
+            isTooLarge = !canContinue && (_answer.IsOverLimit || _calls.IsOutOfSpace);
             session.Hooks.EndSteps();
             session.Functions.End();
             session.LimitValues(FixedSettings.ValueBytesMax);
@@ -101,7 +101,7 @@ internal sealed partial class EntryExecutor
                 _answer.WriteChange(_item, affected, lastRowId);
             }
 
-            over = _answer.IsOverLimit;
+            isTooLarge = _answer.IsOverLimit;
             return code;
         }
     }

@@ -39,7 +39,8 @@ internal sealed partial class EntryExecutor
         WriteChange(0);
     }
 
-    // A client that sends only the pragma expects the connection to retain it.
+    // Rejects a request that contains only the pragma: the client expects the connection to retain the setting, which
+    // ends with the request.
     private void CheckRecursiveTriggers(SqlAnswerMark start)
     {
         if (_modes.TriggersRecurse && _ordinal == 1 && !_calls.AreOpen && CanContinue())
@@ -58,8 +59,8 @@ internal sealed partial class EntryExecutor
         _tableRows.Clear();
     }
 
-    // Hold the row until all of the virtual table's shadow tables exist. SQLite's shell likewise sees the table only
-    // after the schema is reloaded.
+    // Hold back the row until all of the virtual table's shadow tables exist. SQLite's shell likewise sees the table
+    // only after the schema is reloaded.
     private void AddSchemaRow(VirtualTableRow row)
     {
         _ordinal++;
@@ -69,8 +70,8 @@ internal sealed partial class EntryExecutor
             return;
         }
 
-        // Compile the SQL without running it, to authorize it like any other CREATE VIRTUAL TABLE and to verify that it
-        // is valid in a schema.
+        // Compile the SQL without running it, in order to authorize the statement like any other CREATE VIRTUAL TABLE
+        // and to verify that the definition is valid in a schema.
         _authorizer.Rights?.BeginText(row.Sql);
         _authorizer.BeginPrepare(session.Costs, _meter.Left, [], session.HasOpenForeignKeys());
         int code = session.Connection.TryPrepare(row.Sql, keep: false, out SqliteStatement? statement, out int used);
@@ -85,7 +86,7 @@ internal sealed partial class EntryExecutor
         else if (
             used != row.Sql.Length
             || !_authorizer.Traits.HasFlag(StatementTraits.ChangesSchema)
-            || !row.IsNamedAlike
+            || !row.MatchesDefinition
             || _tableRows.Has(row)
         )
         {
@@ -116,7 +117,8 @@ internal sealed partial class EntryExecutor
             {
                 Refuse(
                     ResultCode.Error,
-                    $"there is already another table named {Encoding.UTF8.GetString(row.Name)}. Nothing of the request has taken effect"
+                    $"there is already another table named {Encoding.UTF8.GetString(row.Name)}. "
+                        + "Nothing of the request has taken effect"
                 );
                 return;
             }

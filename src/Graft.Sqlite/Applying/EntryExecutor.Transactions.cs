@@ -5,11 +5,11 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed partial class EntryExecutor
 {
-    // On its own the statement would have been a transaction, so check deferred foreign keys now.
+    // In autocommit mode the statement would have been a transaction, so check deferred foreign keys now.
     private bool EndSingle(SqlAnswerMark? mark)
     {
-        bool holds = !session.HasOpenForeignKeys();
-        if (holds)
+        bool isValid = !session.HasOpenForeignKeys();
+        if (isValid)
         {
             session.Single.Release();
         }
@@ -27,7 +27,7 @@ internal sealed partial class EntryExecutor
         }
 
         ForgetPragma();
-        return holds;
+        return isValid;
     }
 
     private void Undo(Savepoint savepoint)
@@ -36,7 +36,7 @@ internal sealed partial class EntryExecutor
         _schemaStale |= session.SchemaChanged;
     }
 
-    // This pragma survives a savepoint but must be reset at the end of a transaction.
+    // The defer_foreign_keys pragma survives a savepoint but must be reset at the end of a transaction.
     private void ForgetPragma()
     {
         if (_sawPragma)

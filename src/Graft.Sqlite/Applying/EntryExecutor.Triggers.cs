@@ -7,7 +7,7 @@ internal sealed partial class EntryExecutor
 {
     private const string TooDeepTriggers = "too many levels of trigger recursion";
 
-    // Adds the frames of the triggers to the cost of a statement that has just been prepared.
+    // Adds the memory of the trigger frames to the cost of a statement that has just been prepared.
     private SqlCost WithFrames(SqlCost cost, in SqlCost triggers, ReadOnlySpan<byte> sql)
     {
         SqlCost both = cost.With(triggers);
@@ -25,7 +25,7 @@ internal sealed partial class EntryExecutor
         return both with { Words = Math.Max(both.Words, reserved), Frames = frames };
     }
 
-    // Call it after WriterHooks.BeginSteps.
+    // Must be called after WriterHooks.BeginSteps.
     private void LimitTriggerDepth(
         SqliteStatement statement,
         TriggerFrames? frames,

@@ -6,13 +6,13 @@ namespace Graft.Sqlite;
 /// Runs the statements of one entry inside a batch's transaction, synchronously on the writer thread.
 /// </summary>
 /// <remarks>
-/// The result depends only on the database, the command, its timestamp and its seed. It never depends on the batch, the
-/// caches or the connection's history.
+/// The result depends only on the database, the command, the timestamp and the seed, and never on the batch, the caches
+/// or the connection's history.
 /// </remarks>
 internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
 {
-    // Budget multiplier for statements that touch a virtual table. The steps of its inner statements are not charged
-    // and differ between nodes, so the cutoff is far above the budget.
+    // Budget multiplier for statements that touch a virtual table. The steps of the virtual table's inner statements
+    // are not charged and differ between nodes, so the cutoff is far above the budget.
     private const long VirtualFactor = 64;
     private const StatementTraits NewIndex = StatementTraits.ChangesSchema | StatementTraits.TouchesVirtual;
 
@@ -38,15 +38,15 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     public void Dispose() => _answer.Dispose();
 
     /// <summary>Runs an entry.</summary>
-    /// <param name="body">The command without its kind.</param>
+    /// <param name="body">The bytes after the command's kind.</param>
     /// <param name="at">The timestamp and seed.</param>
     /// <param name="skipped">
-    /// Statements that rolled back the transaction in earlier attempts. Their recorded errors are returned without
-    /// running them.
+    /// Statements that rolled back the transaction in earlier attempts. They are not run again, and their recorded
+    /// errors are returned instead.
     /// </param>
     /// <param name="hasLittleStack">
-    /// Whether the thread has a default-sized stack. If so, an entry whose values turn out to be long is rolled back,
-    /// and returns neither a result nor a lost transaction: it needs more stack.
+    /// Whether the thread has a default-sized stack. If so, an entry whose values turn out to be long needs more stack
+    /// and is rolled back. The outcome then has neither a result nor a lost transaction.
     /// </param>
     /// <exception cref="SqlFormatException">The command is malformed; nothing was executed.</exception>
     /// <exception cref="SqliteException">An error local to this node. The state is now unknown.</exception>
@@ -82,8 +82,8 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         return end.GetValueOrDefault();
     }
 
-    // Returns null if the entry must be retried, as when a value exceeds this level's limit. The attempt is then rolled
-    // back and the next level is set.
+    // Returns null if the entry must be retried, as when a value exceeds the limit of this value level (see
+    // EntryMeter). The attempt is then rolled back and the next level is set.
     private EntryEnd? RunAtLevel(
         SqlItemReader items,
         bool isLoaded,
@@ -134,10 +134,10 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     /// <summary>
     /// Returns the rejection for a command that is not executed, such as a malformed one or one of an unknown kind.
     /// </summary>
-    internal byte[] RefuseUnread(string why, int code = ResultCode.Error)
+    internal byte[] RefuseUnread(string reason, int code = ResultCode.Error)
     {
         _answer.Begin(SqlFormat.CommandAnswerBytesMax);
-        return _answer.Refuse(0, code, Encoding.UTF8.GetBytes(why));
+        return _answer.Refuse(0, code, Encoding.UTF8.GetBytes(reason));
     }
 
     /// <summary>Returns the result of a command that succeeded and has no output.</summary>
@@ -212,13 +212,13 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     private void RunCompiled(ReadOnlySpan<byte> sql, bool isOnlyItem)
     {
         // Outside an interactive transaction, recompile a statement that calls graft_id so that the authorizer rejects
-        // it.
+        // the call.
         if (
             session.Cache.TryGet(sql, out CachedStatement? cached)
             && (_calls.AreOpen || !cached.Traits.HasFlag(StatementTraits.AsksForIds))
         )
         {
-            // Charge the compile cost even on a cache hit, because another node may have to compile it.
+            // Charge the compile cost even on a cache hit, because another node may have to compile the statement.
             if (PayFor(cached.Cost))
             {
                 RunTimed(sql, cached.Statement, cached.Traits, cached.Cost, standsAlone: isOnlyItem);
@@ -246,9 +246,9 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     // Runs the statements of an SQL text in order. Each is prepared against the schema left by the previous one.
     private void RunStatements(ReadOnlySpan<byte> sql, bool isOnlyItem)
     {
-        if (UnmeteredCallDetector.WhyNot(sql, session.Rules, session.Rules.ReadsAsSqlite) is { } unpriced)
+        if (UnmeteredCallDetector.WhyNot(sql, session.Rules, session.Rules.ReadsAsSqlite) is { } unmeteredError)
         {
-            Fail(ResultCode.Error, unpriced);
+            Fail(ResultCode.Error, unmeteredError);
             return;
         }
 
@@ -308,11 +308,11 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
                 return;
             }
 
-            if (statement is not null && WhyNotRun(statement, traits, sql.Slice(at, used)) is var (why, reason))
+            if (statement is not null && WhyNotRun(statement, traits, sql.Slice(at, used)) is var (errorCode, reason))
             {
                 statement.Dispose();
                 _ordinal++;
-                Fail(why, reason);
+                Fail(errorCode, reason);
                 return;
             }
 
@@ -328,14 +328,14 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
                 ViewColumns.ComputeAll(session.Connection);
             }
 
-            // A pragma takes effect when prepared, so it must be prepared every time. Savepoints are not allowed in
-            // every context.
-            const StatementTraits Unkept =
+            // A pragma takes effect when prepared, so it must be prepared every time. Savepoint statements aren't
+            // cached either, because they are not allowed in every context.
+            const StatementTraits Uncacheable =
                 StatementTraits.Pragma
                 | StatementTraits.ChangesSchema
                 | StatementTraits.Savepoint
                 | StatementTraits.RollsBackTo;
-            bool keep = isOnly && sql.Length <= FixedSettings.KeptSqlBytesMax && (traits & Unkept) == 0;
+            bool keep = isOnly && sql.Length <= FixedSettings.KeptSqlBytesMax && (traits & Uncacheable) == 0;
             cost = WithLongTokens(cost, isCached: keep && !session.Cache.IsPaused);
             try
             {
@@ -344,7 +344,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             }
             catch
             {
-                // An unfinalized statement would keep the connection, and its locks, alive after it is closed.
+                // An unfinalized statement would keep a closed connection and its locks alive.
                 statement.Dispose();
                 throw;
             }
@@ -446,14 +446,14 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
 
         if (!_binder.TryBind(statement))
         {
-            string why = _binder.Message ?? session.Connection.Message;
+            string bindError = _binder.Message ?? session.Connection.Message;
             statement.Reset();
-            FailOrThrow(_binder.Code, why);
+            FailOrThrow(_binder.Code, bindError);
             return;
         }
 
-        // The defer_foreign_keys pragma is the only statement that gets no transaction of its own, so that it applies
-        // to the next statement.
+        // The defer_foreign_keys pragma is the only statement that gets no implicit transaction, so that the setting
+        // applies to the next statement.
         bool guarded =
             !IsAtomic && !_inTransaction && !standsAlone && !traits.HasFlag(StatementTraits.DefersForeignKeys);
         bool isSaved = ordinal >= _modes.SavesFrom && MayFailAlone(statement, traits);
@@ -471,13 +471,13 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         SqlAnswerMark mark = _answer.Mark();
         int level = LevelOf(traits, cost);
         (_calls.ChunkStart, _calls.RowsEmitted) = (null, 0);
-        int code = Step(statement, traits, level, cost, out bool over, out long rows);
+        int code = Step(statement, traits, level, cost, out bool isTooLarge, out long rows);
         if (!statement.IsReadOnly)
         {
             session.DeferredKeys.RecordChange();
         }
 
-        // Read the message now: the full-text index checks after the statement make SQLite discard it.
+        // Read the error message now: the full-text index checks after the statement make SQLite discard it.
         string message = code == ResultCode.Done ? "" : session.Connection.Message;
         mark = _calls.ChunkStart ?? mark;
         _changes = !isShown || session.Changes != 0 || Counts(statement, traits) ? session.Changes : _changes;
@@ -490,8 +490,8 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         session.Hooks.Pieces.HasNewIndex |= (traits & NewIndex) == NewIndex;
         if (session.Hooks.SawLastRowId)
         {
-            // After that row SQLite picks random rowids, even within this statement, so the step count is not
-            // deterministic.
+            // After a row with the maximum rowid, SQLite picks random rowids, even within this statement, so the step
+            // count is not deterministic.
             _meter.ResetTo(usedBefore);
             EndRefused(statement, ResultCode.Constraint, Refusals.LastRowId);
         }
@@ -499,7 +499,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         {
             EndTooLong(statement, level, cost);
         }
-        else if (over)
+        else if (isTooLarge)
         {
             EndRefused(
                 statement,
@@ -509,7 +509,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         }
         else if (session.Hooks.WasInterrupted || session.Functions.IsOverBudget || _meter.IsSpent)
         {
-            // The overrun depends on where the statement was interrupted, so it is not reported.
+            // The budget overrun depends on where the statement was interrupted, so report exactly the budget.
             _meter.Spend();
             EndRefused(statement, ResultCode.Interrupt, Refusals.OverBudget(_head.StepBudget, session.Rules));
         }
@@ -536,7 +536,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         }
     }
 
-    // Whether the statement sets changes(). Other statements leave it unchanged.
+    // Whether the statement sets changes(). Other statements leave the count unchanged.
     private static bool Counts(SqliteStatement statement, StatementTraits traits) =>
         !statement.IsReadOnly
         && (traits & (StatementTraits.ChangesRows | StatementTraits.ChangesSchema | StatementTraits.Analyzes))

@@ -11,10 +11,10 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     /// <summary>Whether foreign keys are currently off.</summary>
     internal bool IsOff { get; private set; }
 
-    /// <summary>Whether the entry has turned them off at any point.</summary>
+    /// <summary>Whether the entry has turned foreign keys off at any point.</summary>
     internal bool WasOff { get; private set; }
 
-    /// <summary>Whether a statement has run while they were off.</summary>
+    /// <summary>Whether a statement has run while foreign keys were off.</summary>
     internal bool RanWithout { get; private set; }
 
     /// <summary>
@@ -26,21 +26,24 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     /// <summary>The number of violations per table before foreign keys were turned off.</summary>
     internal Dictionary<string, long> BrokenBefore { get; set; } = [];
 
-    /// <summary>The violating rows at that time; null if they were only counted.</summary>
+    /// <summary>The violating rows before foreign keys were turned off; null if they were only counted.</summary>
     internal BrokenRows? RowsBefore { get; set; }
 
-    /// <summary>The entry dropped a table while deferred violations were pending, so their count may be high.</summary>
+    /// <summary>
+    /// Whether the entry dropped a table while deferred violations were pending, so that SQLite's count of violations
+    /// may be too high.
+    /// </summary>
     internal bool IsCountStale { get; set; }
 
-    /// <summary>The entry created or renamed a table while the keys were off.</summary>
+    /// <summary>Whether the entry created or renamed a table while foreign keys were off.</summary>
     internal bool MayBeRebuilding { get; set; }
 
     /// <summary>Resets the state for a new entry, with foreign keys on.</summary>
     internal void Begin() => IsOff = WasOff = RanWithout = IsCountStale = MayBeRebuilding = false;
 
     /// <summary>
-    /// Turns the keys off until <see cref="EndStatement"/>. Unlike the pragma, this doesn't make the request atomic and
-    /// causes no check at its end.
+    /// Turns foreign keys off until <see cref="EndStatement"/>. Unlike the pragma, this doesn't make the request atomic
+    /// and causes no check at the end of the request.
     /// </summary>
     internal void SuspendForStatement()
     {
@@ -82,8 +85,8 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     {
         session.Connection.Library.Configure(session.Connection.Handle, WriterSession.EnableForeignKeys, isOff ? 0 : 1);
 
-        // This makes SQLite re-prepare all statements. A cached one would take two more steps than a freshly prepared
-        // one.
+        // The change makes SQLite re-prepare all statements. A cached statement would take two more steps than a
+        // freshly prepared one.
         session.Cache.Clear();
     }
 }

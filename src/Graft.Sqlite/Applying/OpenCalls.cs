@@ -21,12 +21,12 @@ internal sealed class OpenCalls
     internal bool IsLong { get; set; }
 
     /// <summary>
-    /// Receives the chunks of the next call's result, if it is chunked. If null, the chunks are discarded but still
-    /// included in the digest.
+    /// Receives the chunks of the next call's result, if that result is chunked. If null, the chunks are discarded but
+    /// still included in the digest.
     /// </summary>
     internal ResultChunks? Pieces { get; set; }
 
-    /// <summary>Whether there is no space left for another chunk.</summary>
+    /// <summary>Whether the space for storing chunks is exhausted.</summary>
     internal bool IsOutOfSpace { get; set; }
 
     /// <summary>

@@ -1,31 +1,31 @@
 namespace Graft.Sqlite;
 
-/// <summary>An open generation of the database, with its writer and its readers.</summary>
+/// <summary>An open generation of the database, including the writer and the readers.</summary>
 internal sealed class OpenDatabase : IDisposable
 {
     private bool _disposed;
 
     internal OpenDatabase(
         WriterSession session,
-        ClusterEngineConfig agreement,
+        ClusterEngineConfig engineConfig,
         AccountStore accounts,
         UploadAssembler loads,
-        EngineUpgrade succession,
+        EngineUpgrade upgrade,
         ReaderPool readers,
         ForkStore forks,
-        ExpensiveStatementCache costly,
-        CorruptionCheck damage
+        ExpensiveStatementCache expensiveStatements,
+        CorruptionCheck corruption
     )
     {
         (Session, Readers, Forks, Loads) = (session, readers, forks, loads);
         Foreseen = session.Rules.ReadsAsSqlite ? null : new CompileCostPrecheck();
-        Batch = new BatchTransaction(session, agreement, accounts, loads, succession, costly, damage);
+        Batch = new BatchTransaction(session, engineConfig, accounts, loads, upgrade, expensiveStatements, corruption);
         session.Hooks.OpenIds = Batch.Ids;
 
-        // Read the accounts first: server startup completes once it sees the agreed engine, and needs the accounts by
-        // then.
+        // Read the accounts first: server startup completes as soon as the agreed engine is known, and needs the
+        // accounts by then.
         accounts.Read(session.Connection);
-        agreement.Read(session.Connection);
+        engineConfig.Read(session.Connection);
     }
 
     internal WriterSession Session { get; }
@@ -40,7 +40,8 @@ internal sealed class OpenDatabase : IDisposable
     internal UploadAssembler Loads { get; }
 
     /// <summary>
-    /// Checks the compile cost of commands before they are proposed; null if the active rule set measures it fully.
+    /// Checks the compile cost of commands before they are proposed; null if the active rule set already measures the
+    /// full cost.
     /// </summary>
     internal CompileCostPrecheck? Foreseen { get; }
 

@@ -19,7 +19,7 @@ internal static class RebuildStatements
             return false;
         }
 
-        // The name of the table, which may follow that of its schema.
+        // Skip the table name, which may be qualified with a schema name.
         ReadOnlySpan<byte> next;
         do
         {

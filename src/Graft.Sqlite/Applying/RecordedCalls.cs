@@ -7,7 +7,7 @@ internal static class RecordedCalls
     /// Runs the calls, restarting whenever a value needs a higher level. A call that has a digest must produce the same
     /// result as before.
     /// </summary>
-    /// <param name="executor">The executor that runs them.</param>
+    /// <param name="executor">The executor that runs the calls.</param>
     /// <param name="head">The transaction's settings.</param>
     /// <param name="calls">The calls. Their levels may be raised.</param>
     /// <param name="isAgain">Whether the calls were already run and rolled back.</param>

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>A table that has foreign keys, with the queries that find its rows.</summary>
+/// <summary>A table that has foreign keys, with queries for its row keys and violating rows.</summary>
 /// <param name="Name">The table's name.</param>
 /// <param name="Keys">A query for the columns that identify each row: the primary key, or else the rowid.</param>
 /// <param name="KeyColumns">The number of those columns.</param>
@@ -87,8 +87,8 @@ internal sealed record ReferringTable(
 
     /// <summary>A foreign key.</summary>
     /// <param name="Parent">The referenced table.</param>
-    /// <param name="Columns">The folded names of its columns.</param>
+    /// <param name="Columns">The case-folded names of the referencing columns.</param>
     /// <param name="Broken">A query for the keys and values of the violating rows.</param>
-    /// <param name="Count">The number of its columns.</param>
+    /// <param name="Count">The number of referencing columns.</param>
     internal sealed record Reference(string Parent, string Columns, string Broken, int Count);
 }

@@ -1,13 +1,13 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A statement that rolled back the whole transaction or left it uncommittable. On replay it is skipped and its
-/// recorded error is returned.
+/// A statement that rolled back the whole transaction or left it uncommittable. On replay, the statement is skipped and
+/// the recorded error is returned.
 /// </summary>
-/// <param name="Ordinal">The statement's zero-based position in its entry; −1 if the whole entry is rejected.</param>
+/// <param name="Ordinal">The statement's zero-based position in the entry; −1 if the whole entry is rejected.</param>
 /// <param name="Code">The extended error code.</param>
 /// <param name="Message">The error message.</param>
-/// <param name="Steps">The number of steps it took.</param>
+/// <param name="Steps">The number of steps that the statement took.</param>
 /// <param name="Behind">The connection's counters and random state after the statement.</param>
 internal sealed record SkippedStatement(int Ordinal, int Code, string Message, long Steps, EntryState Behind)
 {
@@ -18,10 +18,10 @@ internal sealed record SkippedStatement(int Ordinal, int Code, string Message, l
     internal const int None = -2;
 
     /// <summary>
-    /// Whether the client's transaction continues after the statement, as it does after an ordinary failure.
+    /// Whether the client's transaction continues after the statement, as after an ordinary failure.
     /// </summary>
     internal bool FailsAlone { get; init; }
 
-    /// <summary>The value level at which the entry starts when it is retried.</summary>
+    /// <summary>The value level at which a retry of the entry starts.</summary>
     internal int Level { get; init; }
 }

@@ -25,7 +25,7 @@ internal sealed class StatementModes(WriterSession session)
             KeepsReferences = isOn;
             session.Connection.Library.Configure(session.Connection.Handle, LegacyAlterTable, isOn ? 1 : 0);
 
-            // This makes SQLite re-prepare all statements, as switching foreign keys does.
+            // The change makes SQLite re-prepare all statements, as switching foreign keys does.
             session.Cache.Clear();
         }
     }

@@ -3,10 +3,11 @@ using System.Globalization;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Commits an interactive transaction that ran on one node: every node replays its calls at its position in the log.
+/// Commits an interactive transaction that ran on one node: every node replays the transaction's calls at the commit's
+/// log position.
 /// </summary>
 /// <remarks>
-/// The transaction commits only if every call produces the result that the client saw. Otherwise it has no effect.
+/// The transaction commits only if every call produces the result that the client saw. Otherwise nothing is applied.
 /// </remarks>
 internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids, SqlRules rules)
 {
@@ -17,8 +18,8 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
     private static readonly TimeSpan AheadMax = TimeSpan.FromMinutes(1);
 
     /// <summary>Runs an entry.</summary>
-    /// <param name="body">The command without its kind.</param>
-    /// <param name="at">Its log position and timestamp.</param>
+    /// <param name="body">The bytes after the command's kind.</param>
+    /// <param name="at">The entry's log position and timestamp.</param>
     /// <param name="skipped">
     /// The earlier rejection, if the entry rolled back the batch's transaction, and the statements to skip.
     /// </param>
@@ -27,11 +28,11 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
     internal EntryEnd Run(ReadOnlyMemory<byte> body, in AppliedAt at, IReadOnlyList<SkippedStatement> skipped)
     {
         TransactionCall[] calls = TransactionCodec.Read(body, out TransactionHead head, rules.TellsResults);
-        SkippedStatement? refused = skipped.FirstOrDefault(static skip => !skip.FailsAlone)
+        SkippedStatement? rejection = skipped.FirstOrDefault(static skip => !skip.FailsAlone)
             ?? WhyNotAt(head.Time, at.Time);
-        if (refused is not null)
+        if (rejection is not null)
         {
-            return new EntryEnd(executor.RefuseWhole(refused), null);
+            return new EntryEnd(executor.RefuseWhole(rejection), null);
         }
 
         // The empty call at the end checks whether the transaction can be committed.
@@ -87,10 +88,14 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
             ? null
             : Whole(
                 ResultCode.Error,
-                $"the clock of the node where the transaction began is {seconds} seconds ahead. Correct it, and try again"
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"the clock of the node where the transaction began is {seconds} seconds ahead. "
+                        + $"Correct it, and try again"
+                )
             );
     }
 
-    private static SkippedStatement Whole(int code, FormattableString why) =>
-        new(SkippedStatement.Whole, code, why.ToString(CultureInfo.InvariantCulture), 0, default);
+    private static SkippedStatement Whole(int code, string reason) =>
+        new(SkippedStatement.Whole, code, reason, 0, default);
 }

@@ -3,18 +3,20 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// An interactive transaction on this node. Its calls run on a private copy of the database and are recorded with the
+/// An interactive transaction on this node. The calls run on a private copy of the database and are recorded with the
 /// results that the client saw. <see cref="Command"/> creates the command that replays them on every node.
 /// </summary>
 /// <remarks>Use from one thread at a time. The thread may differ between calls.</remarks>
 /// <param name="session">
-/// A session on the private copy, used exclusively by this object. Nothing is ever committed on it.
+/// A session on the private copy, used exclusively by this object. The session never commits.
 /// </param>
 internal sealed class TransactionRun(WriterSession session) : IDisposable
 {
     private readonly EntryExecutor _executor = new(session) { IsForked = true };
     private readonly List<TransactionCall> _calls = [];
-    private readonly CompileCostPrecheck? _foreseen = session.Rules.ReadsAsSqlite ? null : new CompileCostPrecheck();
+    private readonly CompileCostPrecheck? _costPrecheck = session.Rules.ReadsAsSqlite
+        ? null
+        : new CompileCostPrecheck();
     private TransactionHead _head;
     private long? _schemaNumber;
     private bool _mustReload;
@@ -23,14 +25,14 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     private bool _needsHigherLevel;
 
     /// <summary>
-    /// Whether the transaction accepts calls and can be committed. A rejected call, or a statement that rolls it back,
-    /// closes it.
+    /// Whether the transaction accepts calls and can be committed. False after a rejected call, or after a statement
+    /// that rolls back the transaction.
     /// </summary>
     internal bool IsOpen { get; private set; }
 
     /// <summary>
-    /// Whether the transaction may have written. If not, all its reads came from its initial snapshot and there is
-    /// nothing to commit.
+    /// Whether the transaction may have written. If not, all reads came from the initial snapshot and there is nothing
+    /// to commit.
     /// </summary>
     internal bool HasWritten => _executor.HasWritten;
 
@@ -52,7 +54,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         !_mustReload && _schemaNumber == head.SchemaNumber && !head.ForeignKeysOff;
 
     /// <summary>Begins a transaction.</summary>
-    /// <param name="head">The settings for all of its calls.</param>
+    /// <param name="head">The settings for all calls.</param>
     /// <param name="rights">The client's permissions; null if unrestricted.</param>
     /// <exception cref="SqliteException">The copy cannot be read.</exception>
     internal void Begin(in TransactionHead head, StatementRights? rights)
@@ -78,12 +80,12 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
 
     /// <summary>Runs a call and records it.</summary>
     /// <param name="call">
-    /// The output of <see cref="SqlCommandCodec.EncodeCall"/>. It is retained and must not be modified afterwards.
+    /// The output of <see cref="SqlCommandCodec.EncodeCall"/>, which is retained and must not be modified afterwards.
     /// </param>
     /// <param name="pieces">
     /// Receives all but the last chunk of an unlimited result. Discard the chunks if the call aborts the transaction.
     /// </param>
-    /// <returns>The result. If it rejects the whole call, the transaction is aborted.</returns>
+    /// <returns>The result. If the whole call is rejected, the transaction is aborted.</returns>
     /// <exception cref="SqlFormatException">The call is malformed; nothing was executed.</exception>
     /// <exception cref="SqliteException">The copy can no longer be read. The transaction is lost.</exception>
     internal ReadOnlyMemory<byte> Call(ReadOnlyMemory<byte> call, ResultChunks? pieces = null)
@@ -96,11 +98,11 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         }
 
         _executor.UpdateSchema();
-        if (_foreseen?.WhyNotCall(call, session.Names) is { } costly)
+        if (_costPrecheck?.WhyNotCall(call, session.Names) is { } reason)
         {
-            ReadOnlyMemory<byte> refused = _executor.UndoCalls(ResultCode.TooBig, costly);
+            ReadOnlyMemory<byte> rejection = _executor.UndoCalls(ResultCode.TooBig, reason);
             RollBack();
-            return refused;
+            return rejection;
         }
 
         _executor.Pieces = pieces;
@@ -123,7 +125,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     {
         Invariant.Check(IsOpen && !call.IsEmpty);
         answer = default;
-        if (_foreseen is not null || !_executor.IsShallowCall(call))
+        if (_costPrecheck is not null || !_executor.IsShallowCall(call))
         {
             return false;
         }
@@ -138,17 +140,17 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal void LeaveThread() => session.Hooks.Leave();
 
     /// <summary>
-    /// Checks whether the transaction can be committed, as SQLite does at <c>COMMIT</c>. If not, it stays open unless
-    /// <see cref="IsOpen"/> becomes false.
+    /// Checks whether the transaction can be committed, as SQLite does at <c>COMMIT</c>. After a failed check,
+    /// <see cref="IsOpen"/> indicates whether the transaction is still open.
     /// </summary>
-    /// <returns>The reason it cannot be committed; null if it can.</returns>
+    /// <returns>The error that prevents the commit; null if the transaction can be committed.</returns>
     /// <exception cref="SqliteException">The copy can no longer be read. The transaction is lost.</exception>
     internal SqlFailure? WhyNotCommit()
     {
         SqlAnswer answer = SqlAnswerCodec.Decode(Run(new TransactionCall(default)));
         if (answer.Refusal is null && answer.FirstFailure is null)
         {
-            // Don't record the check: the replay performs it at the end anyway.
+            // Don't record the check: the replay performs the same check at the end anyway.
             _calls.RemoveAt(_calls.Count - 1);
         }
 

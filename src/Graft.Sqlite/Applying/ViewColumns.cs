@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>Forces SQLite to compute the columns of views, which a connection otherwise does on first use.</summary>
 /// <remarks>
-/// SQLite reports an error in a view, such as an unknown collation, only to the first statement that uses it
+/// SQLite reports an error in a view, such as an unknown collation, only to the first statement that uses the view
 /// (sqlite3ViewGetColumnNames in build.c). <c>ALTER TABLE</c> examines all views while it runs. So one node could
 /// reject a statement that another executes, if only one of them had used the view before.
 /// </remarks>
@@ -22,10 +22,10 @@ internal static class ViewColumns
             connection.TryPrepare(
                 Encoding.UTF8.GetBytes($"PRAGMA main.table_info({TableShape.Quoted(view)})"),
                 keep: false,
-                out SqliteStatement? asked,
+                out SqliteStatement? statement,
                 out _
             );
-            asked?.Dispose();
+            statement?.Dispose();
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Graft.Sqlite;
 /// its shadow tables and their rows (<c>dump_callback</c> in shell.c).
 /// </summary>
 /// <param name="Name">The table's name.</param>
-/// <param name="Sql">The SQL that creates it.</param>
+/// <param name="Sql">The SQL that creates the table.</param>
 /// <param name="Length">The length of the INSERT statement in bytes.</param>
 internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
 {
@@ -47,14 +47,14 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
     ];
 
     /// <summary>
-    /// Whether the SQL creates a table with exactly this name, in the form in which SQLite stores it in the schema.
+    /// Whether the SQL creates a table with exactly this name, and has the form that SQLite stores in the schema.
     /// </summary>
     /// <remarks>
     /// SQLite reports the whole database as malformed if a schema row starts differently or qualifies the table with a
     /// database name (<c>sqlite3InitCallback</c> in prepare.c, <c>sqlite3TwoPartName</c> in build.c). A row whose name
     /// differs only in case would outlive its table.
     /// </remarks>
-    internal bool IsNamedAlike
+    internal bool MatchesDefinition
     {
         get
         {
@@ -91,7 +91,7 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
             : null;
     }
 
-    /// <summary>Inserts the row. SQLite sees the table after it reloads the schema.</summary>
+    /// <summary>Inserts the row. SQLite sees the table after the next schema reload.</summary>
     /// <returns>False if an object with this name already exists.</returns>
     internal unsafe bool TryAdd(WriterSession session)
     {
@@ -141,7 +141,7 @@ internal sealed record VirtualTableRow(byte[] Name, byte[] Sql, int Length)
             return false;
         }
 
-        // The table may be missing: an FTS3 index has none.
+        // The _stat table may be missing, as in an FTS3 index.
         string stat = TableShape.Quoted($"{NameText.Of(Name)}_stat");
         byte[] sql = NameText.Bytes($"SELECT 1 FROM {stat} WHERE id=2 AND value<>0");
         connection.TryPrepare(sql, keep: false, out SqliteStatement? find, out _);

@@ -55,7 +55,8 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     internal bool SawFailure => Writer.SawFailure || _readers.SawFailure;
 
     /// <summary>
-    /// Opens future connections with an engine whose rules or settings differ and that takes over the file in place.
+    /// Uses another engine for future connections. The engine differs only in its rules or settings, so it can take
+    /// over the database file without a copy.
     /// </summary>
     internal void SwitchEngine(Engine engine) => _engine = engine;
 
@@ -96,13 +97,13 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, _readers);
 
     /// <summary>
-    /// Opens the target file of a copy that a log entry requires. The writer waits for this copy, so on a full disk it
-    /// waits for space as the writer does.
+    /// Opens the target file of a copy that is needed to apply a log entry. The writer is blocked until the copy is
+    /// complete, so this connection waits for disk space when the disk is full, as the writer does.
     /// </summary>
     internal SqliteConnection OpenSuccessor(string path) =>
         Open(path, OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, Writer);
 
-    /// <summary>Opens a database to find out which engine wrote it. Its WAL is left untouched.</summary>
+    /// <summary>Opens a database to find out which engine wrote it. The WAL is left untouched.</summary>
     internal SqliteConnection OpenToInspect(string path)
     {
         SqliteConnection connection = Open(path, OpenFlags.ReadWrite | OpenFlags.NoMutex, _readers);
@@ -111,7 +112,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     }
 
     /// <summary>
-    /// Opens an empty in-memory database for calling SQLite's built-in functions. It uses the same clock as the calling
+    /// Opens an empty in-memory database for calling SQLite's built-in functions, with the same clock as the calling
     /// connection.
     /// </summary>
     internal SqliteConnection OpenFunctions(bool entryClock) =>
@@ -121,25 +122,25 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// Keeps the VFSs and <see cref="Files"/> alive until <see cref="Release"/>, as a connection does.
     /// </summary>
     /// <param name="path">The file being opened, for the error message.</param>
-    /// <exception cref="SqliteException">They have already been disposed.</exception>
+    /// <exception cref="SqliteException">The VFSs have already been disposed.</exception>
     internal void Retain(string path)
     {
-        int users = Volatile.Read(ref _refCount);
+        int count = Volatile.Read(ref _refCount);
         while (true)
         {
-            // A backup that starts while another state is being installed is too late for this generation's files.
-            if (users == 0)
+            // This happens if a backup starts just as a newly installed state replaces this generation's files.
+            if (count == 0)
             {
-                throw new SqliteException(ResultCode.CannotOpen, $"'{path}' is closed.");
+                throw new SqliteException(ResultCode.CannotOpen, $"Can't open '{path}': the database has been closed.");
             }
 
-            int seen = Interlocked.CompareExchange(ref _refCount, users + 1, users);
-            if (seen == users)
+            int seen = Interlocked.CompareExchange(ref _refCount, count + 1, count);
+            if (seen == count)
             {
                 break;
             }
 
-            users = seen;
+            count = seen;
         }
     }
 
@@ -172,7 +173,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         }
     }
 
-    private SqliteConnection Open(string path, OpenFlags flags, SqliteVfs vfs, string last)
+    private SqliteConnection Open(string path, OpenFlags flags, SqliteVfs vfs, string finalPragmas)
     {
         SqliteConnection connection = Open(path, flags, vfs);
         try
@@ -198,7 +199,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
                 SubstringFunction.Register(connection);
             }
 
-            connection.Execute(last);
+            connection.Execute(finalPragmas);
             return connection;
         }
         catch

@@ -7,7 +7,7 @@ internal static class DatabaseCopy
 
     /// <summary>Copies the snapshot that a reader sees.</summary>
     /// <param name="source">
-    /// The reader. While it holds its transaction, concurrent commits do not restart the copy
+    /// The reader. As long as the reader's transaction is open, concurrent commits do not restart the copy
     /// (docs/internals/sqlite.md, section 10).
     /// </param>
     /// <param name="target">A connection to a separate, empty file.</param>

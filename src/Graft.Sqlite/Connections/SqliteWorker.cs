@@ -7,8 +7,9 @@ namespace Graft.Sqlite;
 /// thread in simulations.
 /// </summary>
 /// <remarks>
-/// SQLite compiles nested views, triggers and cascades recursively. On a thread-pool thread, a chain of 3,000 crashes
-/// the process on every node, and again at every restart (docs/internals/sqlite.md, K5).
+/// SQLite compiles nested views, triggers and cascades recursively. On a thread-pool thread, a chain of 3,000 of them
+/// overflows the stack, which crashes the process on every node and again at every restart (docs/internals/sqlite.md,
+/// K5).
 /// </remarks>
 internal sealed class SqliteWorker : IDisposable
 {
@@ -16,12 +17,12 @@ internal sealed class SqliteWorker : IDisposable
 
     private readonly Queue<(Action Work, TaskCompletionSource Done)> _jobs = new();
     private readonly Thread? _thread;
-    private readonly TaskCreationOptions _end;
+    private readonly TaskCreationOptions _completionOptions;
 
-    // The remainder of a job that started on a caller's thread. It runs before all queued jobs.
+    // The remainder of a job that started on a caller's thread. The remainder runs before all queued jobs.
     private (Action Work, TaskCompletionSource Done)? _remainder;
     private bool _isTaken;
-    private bool _ended;
+    private bool _isDisposed;
 
     /// <summary>Starts the worker.</summary>
     /// <param name="name">The thread name, for debuggers.</param>
@@ -32,7 +33,9 @@ internal sealed class SqliteWorker : IDisposable
     /// </param>
     internal SqliteWorker(string name, bool inline, bool keepsCaller = false)
     {
-        _end = keepsCaller ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously;
+        _completionOptions = keepsCaller
+            ? TaskCreationOptions.None
+            : TaskCreationOptions.RunContinuationsAsynchronously;
         if (inline)
         {
             return;
@@ -43,13 +46,13 @@ internal sealed class SqliteWorker : IDisposable
     }
 
     /// <summary>
-    /// Stops the worker after the queued jobs, and waits for it unless called from the worker thread.
+    /// Stops the worker after the queued jobs. Waits for the worker thread to exit, unless called from that thread.
     /// </summary>
     public void Dispose()
     {
         lock (_jobs)
         {
-            _ended = true;
+            _isDisposed = true;
             Monitor.Pulse(_jobs);
         }
 
@@ -69,10 +72,10 @@ internal sealed class SqliteWorker : IDisposable
             return Task.CompletedTask;
         }
 
-        var done = new TaskCompletionSource(_end);
+        var done = new TaskCompletionSource(_completionOptions);
         lock (_jobs)
         {
-            ObjectDisposedException.ThrowIf(_ended, this);
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
             _jobs.Enqueue((work, done));
             Monitor.Pulse(_jobs);
         }
@@ -82,7 +85,7 @@ internal sealed class SqliteWorker : IDisposable
 
     /// <summary>
     /// Runs work that is usually short and needs little stack, so that waking a thread would take longer than the work.
-    /// It starts on the caller's thread unless the worker is busy or has queued jobs.
+    /// The work starts on the caller's thread unless the worker is busy or has queued jobs.
     /// </summary>
     /// <param name="begin">Does the part that can run on any thread. Returns whether the work is complete.</param>
     /// <param name="rest">Does the remainder on the worker, with no other job in between.</param>
@@ -97,7 +100,7 @@ internal sealed class SqliteWorker : IDisposable
         TaskCompletionSource? done = null;
         try
         {
-            done = begin() ? null : new TaskCompletionSource(_end);
+            done = begin() ? null : new TaskCompletionSource(_completionOptions);
         }
         finally
         {
@@ -105,7 +108,7 @@ internal sealed class SqliteWorker : IDisposable
             {
                 _isTaken = false;
                 _remainder = done is null ? null : (rest, done);
-                if (_remainder is not null || _jobs.Count > 0 || _ended)
+                if (_remainder is not null || _jobs.Count > 0 || _isDisposed)
                 {
                     Monitor.Pulse(_jobs);
                 }
@@ -119,7 +122,7 @@ internal sealed class SqliteWorker : IDisposable
     {
         lock (_jobs)
         {
-            bool isFree = !_isTaken && !_ended && _remainder is null && _jobs.Count == 0;
+            bool isFree = !_isTaken && !_isDisposed && _remainder is null && _jobs.Count == 0;
             _isTaken |= isFree;
             return isFree;
         }
@@ -153,7 +156,7 @@ internal sealed class SqliteWorker : IDisposable
                 _isTaken &= !hasTaken;
                 while (!TryDequeue(out job))
                 {
-                    if (_ended && !_isTaken)
+                    if (_isDisposed && !_isTaken)
                     {
                         return;
                     }

@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// SplitMix64 (Steele, Lea, Flood 2014), reseeded for each entry with the entry's seed. It is part of the log format: a
-/// different generator would produce different rows.
+/// The SplitMix64 random number generator (Steele, Lea, Flood 2014), reseeded for each entry with the entry's seed. The
+/// algorithm is part of the log format: a different generator would produce different rows.
 /// </summary>
 internal record struct EntryRandom
 {

@@ -9,7 +9,7 @@ namespace Graft.Sqlite;
 internal sealed class FtsSegmentLossDetector
 {
     // In FTS5's data table, rows up to this id hold index metadata (FTS5_AVERAGES_ROWID and FTS5_STRUCTURE_ROWID).
-    private const long DescriptionMax = 10;
+    private const long LastMetadataRowId = 10;
 
     private static readonly byte[] Directory = [.. "_segdir"u8];
     private static readonly byte[] Segments = [.. "_segments"u8];
@@ -32,9 +32,11 @@ internal sealed class FtsSegmentLossDetector
     /// <summary>Records an insert into any table.</summary>
     internal void RecordInsert(ReadOnlySpan<byte> table, long rowId)
     {
-        bool isPiece =
-            table.EndsWith(Segments) || table.EndsWith(Directory) || (table.EndsWith(Data) && rowId > DescriptionMax);
-        if (!isPiece)
+        bool isIndexBlock =
+            table.EndsWith(Segments)
+            || table.EndsWith(Directory)
+            || (table.EndsWith(Data) && rowId > LastMetadataRowId);
+        if (!isIndexBlock)
         {
             return;
         }
@@ -44,10 +46,10 @@ internal sealed class FtsSegmentLossDetector
         _written[name] = (Math.Min(first, rowId), Math.Max(last, rowId));
     }
 
-    /// <summary>Whether one of the pieces that were written since <see cref="Begin"/> is missing.</summary>
-    /// <param name="connection">The connection that has written them.</param>
-    /// <param name="authorizer">Knows the shadow tables.</param>
-    /// <param name="isVirtual">Whether there is a virtual table of a name.</param>
+    /// <summary>Whether any index block that was written since <see cref="Begin"/> was stored as NULL.</summary>
+    /// <param name="connection">The connection that wrote the blocks.</param>
+    /// <param name="authorizer">Identifies shadow tables.</param>
+    /// <param name="isVirtual">Returns whether a virtual table with the given name exists.</param>
     internal bool HasLost(SqliteConnection connection, WriteAuthorizer authorizer, Func<string, bool> isVirtual)
     {
         foreach ((string table, (long first, long last)) in _written)
@@ -80,7 +82,7 @@ internal sealed class FtsSegmentLossDetector
                 + "WHERE s.blockid BETWEEN ?1 AND ?2 AND s.block IS NULL",
         };
 
-        // A table without these columns isn't part of an index, whatever its name.
+        // A table without these columns isn't part of an index, even if it is named like a shadow table.
         using SqliteStatement? find = connection.PrepareIfValid($"SELECT EXISTS(SELECT 1 FROM {lost})");
         if (find is null)
         {

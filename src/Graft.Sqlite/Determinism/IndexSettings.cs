@@ -1,9 +1,9 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Makes FTS5 indexes reload their configuration version from the database. A connection caches that number, even from
-/// a change that was rolled back, whereas a new connection does not have it yet. <c>'rebuild'</c> and
-/// <c>'delete-all'</c> write the cached number (sqlite3Fts5IndexReinit in SQLite's fts5_index.c), so rows would differ
+/// Makes FTS5 indexes reload their configuration version from the database. A connection caches that version, even from
+/// a change that was rolled back, whereas a new connection has no cached version yet. <c>'rebuild'</c> and
+/// <c>'delete-all'</c> write the cached version (sqlite3Fts5IndexReinit in SQLite's fts5_index.c), so rows would differ
 /// between nodes.
 /// </summary>
 internal sealed class IndexSettings
@@ -13,7 +13,7 @@ internal sealed class IndexSettings
     /// </summary>
     internal bool AreStale { get; set; } = true;
 
-    /// <summary>Runs a search on each index, which makes it reload the number.</summary>
+    /// <summary>Runs a search on each index, which forces the index to reload the version.</summary>
     /// <param name="connection">The writer connection.</param>
     /// <param name="tables">The FTS5 indexes.</param>
     internal void Reload(SqliteConnection connection, IEnumerable<string> tables)
@@ -25,12 +25,12 @@ internal sealed class IndexSettings
             byte[] search = NameText.Bytes($"SELECT 1 FROM {name} WHERE {name} MATCH 'a'");
 
             // Ignore errors: an index that cannot be searched reports them when a client uses it.
-            if (connection.TryPrepare(search, keep: false, out SqliteStatement? looks, out _) == ResultCode.Ok)
+            if (connection.TryPrepare(search, keep: false, out SqliteStatement? statement, out _) == ResultCode.Ok)
             {
-                looks?.Step();
+                statement?.Step();
             }
 
-            looks?.Dispose();
+            statement?.Dispose();
         }
     }
 }

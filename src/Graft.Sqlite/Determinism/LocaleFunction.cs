@@ -6,16 +6,19 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Replaces <c>fts5_locale</c> on the writer, so that its random header never reaches a table.</summary>
+/// <summary>
+/// Replaces <c>fts5_locale</c> on the writer, so that the function's random header is never stored in a table.
+/// </summary>
 /// <remarks>
-/// The function returns a header that FTS5 draws at random for each connection, the locale, a zero byte and the text
-/// (fts5LocaleFunc in SQLite's fts5_main.c). The authorizer accepts a call only where FTS5 removes the header again.
-/// But SQLite does not report calls in column defaults to the authorizer, nor those in constraints that are already in
-/// the schema, so they are caught when they run.
+/// The function returns a header that FTS5 generates randomly for each connection, followed by the locale, a zero byte
+/// and the text (fts5LocaleFunc in SQLite's fts5_main.c). The authorizer accepts a call only where FTS5 removes the
+/// header again. But SQLite does not report calls in column defaults to the authorizer, nor calls in constraints that
+/// are already in the schema, so this class catches those calls when they run.
 /// </remarks>
 internal sealed unsafe class LocaleFunction : IDisposable
 {
-    // As FTS5 registers it: SQLITE_UTF8, SQLITE_SUBTYPE, SQLITE_INNOCUOUS and SQLITE_RESULT_SUBTYPE.
+    // The flags that FTS5 registers the function with: SQLITE_UTF8, SQLITE_SUBTYPE, SQLITE_INNOCUOUS and
+    // SQLITE_RESULT_SUBTYPE.
     private const int Flags = 1 | 0x100000 | 0x200000 | 0x1000000;
 
     private static readonly byte[] Refusal = Encoding.UTF8.GetBytes(Refusals.Locale);
@@ -85,8 +88,8 @@ internal sealed unsafe class LocaleFunction : IDisposable
     {
         try
         {
-            var me = (LocaleFunction)GCHandle.FromIntPtr(MeteredFunctions.UserDataOf(context)).Target!;
-            me.Evaluate(context, values[0], values[1]);
+            var function = (LocaleFunction)GCHandle.FromIntPtr(MeteredFunctions.UserDataOf(context)).Target!;
+            function.Evaluate(context, values[0], values[1]);
         }
         catch (Exception exception)
         {
@@ -116,7 +119,8 @@ internal sealed unsafe class LocaleFunction : IDisposable
             return;
         }
 
-        // Rule set 3 has acknowledged such writes, so they succeed, with a header that is the same on every node.
+        // Clusters on rule set 3 have acknowledged writes with unauthorized calls, so those writes must still succeed.
+        // They get an all-zero header, which is the same on every node.
         byte[] header = isAuthorized ? _header : new byte[_header.Length];
         byte[] result = [.. header, .. locale, 0, .. text];
         fixed (byte* bytes = result)

@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// An engine determines the results of statements. It consists of a SQLite library, the cluster's foreign key setting,
-/// and a rule set.
+/// The combination of a SQLite library, the cluster's foreign key setting and a rule set. The engine determines the
+/// results of statements.
 /// </summary>
 /// <param name="library">The SQLite library.</param>
 /// <param name="foreignKeys">Whether foreign keys are enforced.</param>
@@ -16,8 +16,9 @@ internal sealed class Engine(SqliteLibrary library, bool foreignKeys, SqlRules r
     internal SqlRules Rules { get; } = rules;
 
     /// <summary>
-    /// Whether this engine can take over the other's file in place, because it differs only in having newer rules. The
-    /// same library shares the same file locks, and every rule set accepts any database produced by earlier sets.
+    /// Whether this engine can take over the other engine's file without a copy, because newer rules are the only
+    /// difference. Both engines use the same library and so share file locks, and every rule set accepts any database
+    /// produced by earlier sets.
     /// </summary>
     internal bool OnlyHasNewerRulesThan(Engine other) =>
         Library == other.Library && ForeignKeys == other.ForeignKeys && Rules.Number > other.Rules.Number;

@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The engines available to this node: the one it was started with, and those whose libraries it has kept copies of
-/// (docs/internals/sqlite.md, E2).
+/// The engines available to this node: the one that the node was started with, and those that use a saved copy of
+/// another library (docs/internals/sqlite.md, E2).
 /// </summary>
 /// <param name="own">The engine that the node was started with.</param>
 /// <param name="directory">The directory for library copies; null to keep none.</param>
@@ -25,7 +25,7 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
     /// <summary>The engine that the node was started with. Thread-safe.</summary>
     internal Engine Own => _own;
 
-    /// <summary>Adopts the cluster's agreed foreign key setting, unless the node has its own.</summary>
+    /// <summary>Adopts the cluster's foreign key setting, unless the node was started with an explicit one.</summary>
     internal void AdoptSettings(Fingerprint agreed)
     {
         if (followsForeignKeys && agreed.EnforcesForeignKeys != _own.ForeignKeys)
@@ -35,13 +35,14 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
     }
 
     /// <summary>
-    /// Saves a copy of the library that this node was started with, because the next release will replace it.
+    /// Saves a copy of the library that this node was started with, because an upgrade to the next release replaces the
+    /// original.
     /// </summary>
     /// <remarks>Copies are never deleted, because a snapshot may need them.</remarks>
-    internal void KeepOwn() => WhyNotKept = TryKeepOwn();
+    internal void KeepOwn() => LibraryCopyError = TryKeepOwn();
 
-    /// <summary>The reason the copy could not be saved; null if it exists or is not needed.</summary>
-    internal string? WhyNotKept { get; private set; }
+    /// <summary>The reason the copy could not be saved; null if the copy exists or is not needed.</summary>
+    internal string? LibraryCopyError { get; private set; }
 
     private string? TryKeepOwn()
     {
@@ -54,28 +55,28 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
         {
             if (Own.Library.FindFile() is not { } source)
             {
-                return $"the system doesn't say where '{Own.Library.Name}' was loaded from";
+                return $"can't determine the file that '{Own.Library.Name}' was loaded from";
             }
 
             Directory.CreateDirectory(directory);
-            string kept = PathOf(Own.Fingerprint.Value);
-            File.Copy(source, kept + UnfinishedSuffix, overwrite: true);
-            using (FileStream copy = File.Open(kept + UnfinishedSuffix, FileMode.Open, FileAccess.ReadWrite))
+            string copyPath = PathOf(Own.Fingerprint.Value);
+            File.Copy(source, copyPath + UnfinishedSuffix, overwrite: true);
+            using (FileStream copy = File.Open(copyPath + UnfinishedSuffix, FileMode.Open, FileAccess.ReadWrite))
             {
                 copy.Flush(flushToDisk: true);
             }
 
-            File.Move(kept + UnfinishedSuffix, kept, overwrite: true);
+            File.Move(copyPath + UnfinishedSuffix, copyPath, overwrite: true);
             return null;
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            return failed.Message;
+            return exception.Message;
         }
     }
 
     /// <summary>Finds the engine with the given fingerprint.</summary>
-    /// <param name="fingerprint">The fingerprint. It comes from the log and is untrusted.</param>
+    /// <param name="fingerprint">The fingerprint, which comes from the log and is untrusted.</param>
     /// <returns>Null if this node does not have the engine.</returns>
     internal Engine? Find(string fingerprint)
     {
@@ -84,9 +85,9 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
             return Own;
         }
 
-        if (Of(Own.Library, fingerprint) is { } otherwiseSet)
+        if (Of(Own.Library, fingerprint) is { } sameLibrary)
         {
-            return otherwiseSet;
+            return sameLibrary;
         }
 
         if (directory is null || !Fingerprint.IsValue(fingerprint) || !Directory.Exists(directory))
@@ -94,8 +95,8 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
             return null;
         }
 
-        // Usually it is the file with this name. But a library is saved under the fingerprint that the node was started
-        // with, and may have run with older rules until the next release.
+        // The library is usually in the file named after the fingerprint. But a library is saved under the fingerprint
+        // that the node was started with, and may have run with older rules until the next release.
         string named = PathOf(fingerprint);
         return Directory
             .GetFiles(directory, $"*{Suffix}")
@@ -113,7 +114,8 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
         }
         catch (SqliteLibraryException)
         {
-            // Built for another processor, or on a noexec mount. The caller reports the missing engine.
+            // The library was built for another CPU architecture, or is on a noexec mount. The caller reports the
+            // missing engine.
             return null;
         }
     }

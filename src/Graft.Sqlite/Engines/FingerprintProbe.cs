@@ -4,8 +4,10 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Probes how a SQLite library computes on this machine.</summary>
-/// <remarks>The probe covers only the cases that it tests. Digest comparison is the second line of defense.</remarks>
+/// <summary>
+/// Computes an engine's fingerprint, which includes the results of test calculations on this machine.
+/// </summary>
+/// <remarks>The probe can't detect every difference. Digest comparison is the second line of defense.</remarks>
 internal static class FingerprintProbe
 {
     // Conversions between REAL and text depend on the processor's long double, and functions on the system's math

@@ -15,7 +15,8 @@ internal static class FixedSettings
     internal const int KeptSqlBytesMax = 1024 * 1024;
 
     /// <summary>
-    /// With a chain of this many views, each selecting from the previous one, compiling takes seconds.
+    /// The maximum number of views. Compiling a chain of this many views, each selecting from the previous one, takes
+    /// seconds.
     /// </summary>
     internal const int ViewsMax = 1_000;
 
@@ -24,7 +25,7 @@ internal static class FixedSettings
     /// </summary>
     internal const int TablesAndTriggersMax = 10_000;
 
-    /// <summary>The most columns of a table, an index or a result.</summary>
+    /// <summary>The maximum number of columns in a table, an index or a result.</summary>
     internal const int ColumnsMax = 2_000;
 
     internal const int PageSize = 4096;
@@ -45,8 +46,10 @@ internal static class FixedSettings
     /// The pragmas for both writer and reader connections. Those that apply only to a new database come first.
     /// </summary>
     internal const string Pragmas =
-        "PRAGMA page_size=4096; PRAGMA encoding='UTF-8'; PRAGMA auto_vacuum=NONE; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA mmap_size=0;"
-        + " PRAGMA temp_store=FILE; PRAGMA cache_size=-16384; PRAGMA recursive_triggers=OFF; PRAGMA trusted_schema=OFF; PRAGMA case_sensitive_like=OFF;"
+        "PRAGMA page_size=4096; PRAGMA encoding='UTF-8'; PRAGMA auto_vacuum=NONE; PRAGMA journal_mode=WAL; "
+        + "PRAGMA synchronous=NORMAL; PRAGMA mmap_size=0;"
+        + " PRAGMA temp_store=FILE; PRAGMA cache_size=-16384; PRAGMA recursive_triggers=OFF; "
+        + "PRAGMA trusted_schema=OFF; PRAGMA case_sensitive_like=OFF;"
         + " PRAGMA cell_size_check=ON;";
 
     private const string LikeWithoutCase = " PRAGMA case_sensitive_like=OFF;";
@@ -55,7 +58,7 @@ internal static class FixedSettings
     /// <remarks>
     /// <c>case_sensitive_like</c> re-registers LIKE without the DETERMINISTIC flag (<c>sqlite3RegisterLikeFunctions</c>
     /// in SQLite's func.c). The connection then cannot read a schema that uses LIKE in an index or a generated column.
-    /// The setting is already off unless the library was built with it on.
+    /// The setting is already off, unless the library was built with <c>SQLITE_CASE_SENSITIVE_LIKE</c>.
     /// </remarks>
     internal static string PragmasFor(SqliteLibrary library) =>
         library.CompileOptions.Any(static option => option.StartsWith("CASE_SENSITIVE_LIKE", StringComparison.Ordinal))

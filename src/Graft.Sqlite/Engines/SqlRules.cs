@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// A rule set: the decisions in Graft's own code that all nodes must make identically, such as which SQL is accepted,
-/// what it costs, and which limits apply. This type holds everything that differs between sets.
+/// how its cost is computed, and which limits apply. This type holds everything that differs between sets.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -12,8 +12,8 @@ namespace Graft.Sqlite;
 /// section 13).
 /// </para>
 /// <para>
-/// To add a rule, add a property whose default is the behavior of set 1, set it in the newest set, and make the code
-/// that applies the rule depend on it. A released set must never change: later rules go into the next set.
+/// To add a rule, add a property whose default is the behavior of set 1, assign the property in the newest set, and
+/// check it in the code that applies the rule. A released set must never change: later rules go into the next set.
 /// <c>RulesTests</c> enforces this.
 /// </para>
 /// </remarks>
@@ -34,7 +34,7 @@ internal sealed record SqlRules
     {
         Number = 2,
 
-        // The set had no name in that release, so its nodes identify it by the list of all its properties.
+        // The set had no name in that release, so nodes of that release identify the set by this list of properties.
         ReleasedAs =
             "SqlRules { Number = 2, AddsVirtualTables = True, AgreesOnTimeZone = True, "
             + "DropsStatistics = True, ExpectsRowCounts = True, FunctionArgumentsMax = 1000, "
@@ -72,7 +72,7 @@ internal sealed record SqlRules
     {
         Number = 3,
 
-        // The list of its properties, by which pre-release builds identify it.
+        // Pre-release builds identify the set by this list of properties.
         ReleasedAs =
             "SqlRules { Number = 3, AddsVirtualTables = True, AgreesOnTimeZone = True, "
             + "ChecksLongTexts = True, ComparesBrokenRows = True, ComparesIndexes = True, "
@@ -110,7 +110,7 @@ internal sealed record SqlRules
         ReadsAsSqlite = true,
     };
 
-    /// <summary>The rule set of version 0.3.0. It can still change, because it has not been released.</summary>
+    /// <summary>The rule set of version 0.3.0. This set is unreleased and can still change.</summary>
     internal static readonly SqlRules Fourth = Third with
     {
         Number = 4,
@@ -141,7 +141,7 @@ internal sealed record SqlRules
 
     /// <summary>
     /// <c>PRAGMA foreign_keys=ON</c> is accepted, without effect, in a cluster that doesn't enforce foreign keys. Sets
-    /// 1 to 3 reject it there.
+    /// 1 to 3 reject the pragma in such a cluster.
     /// </summary>
     public bool AcceptsForeignKeysOn { get; init; }
 
@@ -163,8 +163,9 @@ internal sealed record SqlRules
     public bool AgreesOnTimeZone { get; init; }
 
     /// <summary>
-    /// A statement's level (<see cref="EntryMeter"/>) covers every token in it and in the schema, because SQLite may
-    /// take an identifier for a string. Sets 1 to 3 count only blobs and strings in single quotes.
+    /// The value limit of a statement (see the levels in <see cref="EntryMeter"/>) covers every token in the statement
+    /// and in the schema, because SQLite may treat an identifier as a string. Sets 1 to 3 count only blobs and strings
+    /// in single quotes.
     /// </summary>
     public bool ChargesForLongTokens { get; init; }
 
@@ -175,15 +176,15 @@ internal sealed record SqlRules
     public bool ChecksLongTexts { get; init; }
 
     /// <summary>
-    /// A request that ran with foreign keys off may leave only those rows in violation that already were. Set 2
-    /// compares only the number of violations per table.
+    /// A request that ran with foreign keys off may leave a row in violation only if that row was already in violation.
+    /// Set 2 compares only the number of violations per table.
     /// </summary>
     public bool ComparesBrokenRows { get; init; }
 
     /// <summary>
     /// The indexes of a loaded database are checked against their tables and rebuilt if they are inconsistent
-    /// (<see cref="IndexRepair"/>), and all its pages are checked (<see cref="PageCheck"/>). Sets 1 and 2 accept such a
-    /// database unchanged.
+    /// (<see cref="IndexRepair"/>), and all pages are checked (<see cref="PageCheck"/>). Sets 1 and 2 accept a database
+    /// with inconsistent indexes unchanged.
     /// </summary>
     public bool ComparesIndexes { get; init; }
 
@@ -201,7 +202,7 @@ internal sealed record SqlRules
 
     /// <summary>
     /// Functions that accumulate strings fail as soon as their result exceeds the value limit
-    /// (<see cref="CollectingFunctions"/>). Set 1 uses SQLite's versions, which accumulate up to 2 GiB.
+    /// (<see cref="CollectingFunctions"/>). Sets 1 and 2 use SQLite's versions, which accumulate up to 2 GiB.
     /// </summary>
     public bool BoundsCollectedTexts { get; init; }
 
@@ -213,20 +214,20 @@ internal sealed record SqlRules
     public bool BoundsEstimates { get; init; }
 
     /// <summary>
-    /// The memory of a statement is bounded for every frame of its triggers (<see cref="TriggerGraph"/>). Sets 1 to 3
-    /// count each trigger once, however often it is nested.
+    /// A statement's memory limit accounts for every frame of the triggers that the statement fires
+    /// (<see cref="TriggerGraph"/>). Sets 1 to 3 count each trigger once, regardless of nesting.
     /// </summary>
     public bool BoundsTriggerMemory { get; init; }
 
     /// <summary>
-    /// A table belongs to a virtual table only if that table's module has a shadow table of the name. Sets 1 to 3 take
-    /// <c>places_stat</c> next to an R-tree <c>places</c> for part of a full-text index.
+    /// A table belongs to a virtual table only if the virtual table's module uses a shadow table with that name. Sets 1
+    /// to 3 mistake a table <c>places_stat</c> for part of a full-text index if there is an R-tree named <c>places</c>.
     /// </summary>
     public bool MatchesShadowTablesByModule { get; init; }
 
     /// <summary>
-    /// No foreign key may refer to one of Graft's tables (<see cref="OwnTableReferences"/>). Sets 1 to 3 accept such a
-    /// key unless it prevents the next commit.
+    /// No foreign key may refer to one of Graft's internal tables (<see cref="OwnTableReferences"/>). Sets 1 to 3
+    /// accept such a key unless it prevents the next commit.
     /// </summary>
     public bool RejectsKeysToOwnTables { get; init; }
 
@@ -237,9 +238,9 @@ internal sealed record SqlRules
     public bool ReservesPragmaNames { get; init; }
 
     /// <summary>
-    /// A write to a virtual table is rejected if a foreign key, index or trigger on a shadow table makes it unsafe
-    /// (<see cref="ShadowTableReferences"/>), and undone completely if it violates a permitted key. Sets 1 to 3 leave
-    /// this to SQLite.
+    /// A write to a virtual table is rejected if a foreign key, index or trigger on a shadow table makes the write
+    /// unsafe (<see cref="ShadowTableReferences"/>). A write that violates a permitted foreign key is undone
+    /// completely. Sets 1 to 3 leave both cases to SQLite.
     /// </summary>
     public bool GuardsShadowTables { get; init; }
 
@@ -250,7 +251,8 @@ internal sealed record SqlRules
     public bool ChecksColumnCalls { get; init; }
 
     /// <summary>
-    /// <c>DROP TABLE sqlite_stat1</c> is accepted, because tools that drop all tables send it. Set 1 rejects it.
+    /// <c>DROP TABLE sqlite_stat1</c> is accepted, because tools that drop all tables send this statement. Set 1
+    /// rejects it.
     /// </summary>
     public bool DropsStatistics { get; init; }
 
@@ -267,14 +269,14 @@ internal sealed record SqlRules
     public bool ExpectsRowCounts { get; init; }
 
     /// <summary>
-    /// <c>now</c> returns to the correct time after a leader's clock has been ahead. In set 2 it never goes back, and
-    /// stalls until the clocks catch up.
+    /// <c>now</c> returns to the correct time after a leader's clock has been ahead. In set 2, <c>now</c> never goes
+    /// backward, and stalls until the clocks catch up.
     /// </summary>
     public bool FollowsClock { get; init; }
 
     /// <summary>
-    /// The maximum number of arguments to a function. SQLite used to allow only 127. It allows 1,000 since it stores
-    /// the count in more than 7 bits (SQLITE_MAX_FUNCTION_ARG in sqliteLimit.h).
+    /// The maximum number of arguments to a function. Older SQLite versions allow only 127. Newer versions store the
+    /// count in more than 7 bits and allow 1,000 (SQLITE_MAX_FUNCTION_ARG in sqliteLimit.h).
     /// </summary>
     public int FunctionArgumentsMax { get; init; } = 127;
 
@@ -291,14 +293,14 @@ internal sealed record SqlRules
     public bool HasLocalTime { get; init; }
 
     /// <summary>
-    /// Errors hide the text of a <c>CHECK</c> constraint from an account that may write the table but not read it. Set
-    /// 2 shows it.
+    /// Errors hide the text of a <c>CHECK</c> constraint from an account that has write access to the table but no read
+    /// access. Set 2 shows the text.
     /// </summary>
     public bool HidesConditions { get; init; }
 
     /// <summary>
-    /// <c>substr(x, start)</c> extends to the end of the string (<see cref="SubstringFunction"/>). In sets 1 and 2 it
-    /// returns at most as many characters as the current value limit has bytes, and is empty if the start is further
+    /// <c>substr(x, start)</c> extends to the end of the string (<see cref="SubstringFunction"/>). In sets 1 and 2 the
+    /// result has at most as many characters as the current value limit has bytes, and is empty if the start is further
     /// than that from the end.
     /// </summary>
     public bool HasOwnSubstring { get; init; }
@@ -316,9 +318,9 @@ internal sealed record SqlRules
     public bool JudgesKeysByStatement { get; init; }
 
     /// <summary>
-    /// A statement from an account with per-table permissions is authorized by the tables that its compiled form opens
-    /// (<see cref="BytecodePermissionCheck"/>), and no statement may open an internal table. Set 1 relies on the authorizer
-    /// callbacks (<see cref="AuthorizerPermissionCheck"/>), which are incomplete.
+    /// A statement from an account with per-table permissions is authorized based on the tables that its bytecode opens
+    /// (<see cref="BytecodePermissionCheck"/>), and no statement may open an internal table. Set 1 relies on the
+    /// authorizer callbacks (<see cref="AuthorizerPermissionCheck"/>), which are incomplete.
     /// </summary>
     public bool JudgesOpenedTables { get; init; }
 
@@ -336,14 +338,14 @@ internal sealed record SqlRules
 
     /// <summary>
     /// In a write, <c>fts5_locale</c> is accepted only as a column value of a row inserted into an FTS5 table
-    /// (<see cref="LocaleCalls"/>). Its result starts with random per-process bytes, which sets 1 and 2 store in any
-    /// table.
+    /// (<see cref="LocaleCalls"/>). The function's result starts with random per-process bytes, which sets 1 and 2
+    /// store in any table.
     /// </summary>
     public bool KeepsLocalesInIndexes { get; init; }
 
     /// <summary>
-    /// A loaded database keeps its rowids when it is converted to 4 KiB pages. Set 1 renumbers the rows of a table that
-    /// has neither an INTEGER PRIMARY KEY nor an index.
+    /// Converting a loaded database to 4 KiB pages preserves rowids. Set 1 renumbers the rows of a table that has
+    /// neither an INTEGER PRIMARY KEY nor an index.
     /// </summary>
     public bool KeepsRowIds { get; init; }
 
@@ -381,15 +383,16 @@ internal sealed record SqlRules
 
     /// <summary>
     /// A statement that SQLite rejects is prepared a second time, because SQLite's errors about a view may depend on
-    /// the connection's history. For the same reason, <see cref="ViewColumns.ComputeAll"/> runs before <c>ALTER TABLE</c>.
+    /// the connection's history. For the same reason, <see cref="ViewColumns.ComputeAll"/> runs before <c>ALTER
+    /// TABLE</c>.
     /// Sets 1 and 2 use the first attempt.
     /// </summary>
     public bool PreparesTwice { get; init; }
 
     /// <summary>
-    /// The module of a virtual table is parsed from its SQL the way SQLite parses it. Set 1 searches for substrings, so
-    /// it finds <c>USING</c> in a table named <c>housing</c>, and mistakes an R-tree named <c>gifts</c> for a full-text
-    /// index.
+    /// The module of a virtual table is parsed from the table's SQL with SQLite's grammar. Set 1 searches for
+    /// substrings, so it finds <c>USING</c> in a table named <c>housing</c>, and mistakes an R-tree named <c>gifts</c>
+    /// for a full-text index.
     /// </summary>
     public bool ReadsVirtualTables { get; init; }
 
@@ -400,8 +403,9 @@ internal sealed record SqlRules
     public bool RestrictsLocales { get; init; }
 
     /// <summary>
-    /// After a request has attempted a schema change, each rollback within it reloads the planner's row estimates. In
-    /// sets 1 to 3, the query plans after a failed schema change can depend on earlier entries of the batch.
+    /// After a request has attempted a schema change, each rollback within that request reloads the planner's row
+    /// estimates. In sets 1 to 3, the query plans after a failed schema change can depend on earlier entries of the
+    /// batch.
     /// </summary>
     public bool ResetsEstimatesOnRollback { get; init; }
 
@@ -419,7 +423,8 @@ internal sealed record SqlRules
     public int StepsOfUpkeep { get; init; } = 1;
 
     /// <summary>
-    /// <c>PRAGMA foreign_keys</c> applies to the rest of the request, which then becomes atomic. Set 1 rejects it.
+    /// <c>PRAGMA foreign_keys</c> applies to the rest of the request, which then becomes atomic. Set 1 rejects the
+    /// pragma.
     /// </summary>
     public bool SwitchesForeignKeys { get; init; }
 
@@ -429,7 +434,9 @@ internal sealed record SqlRules
     /// </summary>
     public bool TakesCounters { get; init; }
 
-    /// <summary><c>PRAGMA recursive_triggers</c> applies to the rest of the request. Sets 1 and 2 reject it.</summary>
+    /// <summary>
+    /// <c>PRAGMA recursive_triggers</c> applies to the rest of the request. Sets 1 and 2 reject the pragma.
+    /// </summary>
     public bool SwitchesRecursiveTriggers { get; init; }
 
     /// <summary>
@@ -449,12 +456,15 @@ internal sealed record SqlRules
     /// </summary>
     public bool TakesTransactions { get; init; }
 
-    /// <summary><c>PRAGMA journal_mode=WAL</c> returns <c>wal</c>. In sets 1 and 2 it returns no rows.</summary>
+    /// <summary>
+    /// <c>PRAGMA journal_mode=WAL</c> returns <c>wal</c>. In sets 1 and 2 the pragma returns no rows.
+    /// </summary>
     public bool TellsJournal { get; init; }
 
     /// <summary>
     /// A query in an interactive transaction may call functions whose results can differ between nodes, such as
-    /// <c>pow</c> and <c>regexp</c> (<see cref="RecordedFunctionResults"/>). Set 2 rejects them there, as it does in a write.
+    /// <c>pow</c> and <c>regexp</c> (<see cref="RecordedFunctionResults"/>). Set 2 rejects these functions in such
+    /// queries as well as in writes.
     /// </summary>
     public bool TellsResults { get; init; }
 
@@ -465,9 +475,9 @@ internal sealed record SqlRules
     public bool TrustsSchema { get; init; }
 
     /// <summary>
-    /// A failed statement has no effect, unless it uses <c>OR FAIL</c> or <c>RAISE(FAIL)</c>. In sets 1 and 2 it keeps
-    /// the partial changes that SQLite keeps inside a transaction, such as the first rows of an <c>INSERT</c> into a
-    /// STRICT table.
+    /// A failed statement has no effect, unless it uses <c>OR FAIL</c> or <c>RAISE(FAIL)</c>. Sets 1 and 2 keep the
+    /// partial changes that SQLite keeps inside a transaction, such as the first rows of an <c>INSERT</c> into a STRICT
+    /// table.
     /// </summary>
     public bool UndoesWholeStatements { get; init; }
 
@@ -485,11 +495,12 @@ internal sealed record SqlRules
         : TakesParts ? SqlCommandKind.PartsEnd
         : SqlCommandKind.LoadRun;
 
-    /// <summary>The name by which nodes identify the set once it is released; null until then.</summary>
+    /// <summary>The name by which nodes identify a released set; null for an unreleased set.</summary>
     internal string? ReleasedAs { get; init; }
 
     /// <summary>
-    /// A suffix for that name, used if the library has functions that SQLite 3.35 lacks. Only set 1 has one.
+    /// A suffix for <see cref="ReleasedAs"/>, used if the library has functions that SQLite 3.35 lacks. Only set 1 has
+    /// one.
     /// </summary>
     internal string ReleasedForNewer { get; init; } = "";
 
@@ -515,7 +526,7 @@ internal sealed record SqlRules
     }
 
     /// <summary>
-    /// Returns the name by which nodes identify the set. For an unreleased set this lists all its properties, so that a
+    /// Returns the name by which nodes identify the set. The name of an unreleased set lists all properties, so that a
     /// build with different rules is detected.
     /// </summary>
     internal string NameFor(SqliteLibrary library) =>

@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 /// <remarks>All strings are raw (<see cref="RawText"/>).</remarks>
 /// <param name="Name">The unquoted name.</param>
 /// <param name="Sql">The SQL that creates the table.</param>
-/// <param name="Virtual">Its details, if it is a virtual table.</param>
+/// <param name="Virtual">The details of a virtual table; null for an ordinary table.</param>
 internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtual)
 {
     internal string Quoted => TableShape.Quoted(Name);
@@ -39,8 +39,8 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
             int end = name.LastIndexOf('_');
             return table.Virtual is null
                 && end > 0
-                && all.TryGetValue(name[..end], out VirtualTable? of)
-                && of.HasShadowTable(name[(end + 1)..], table.Sql);
+                && all.TryGetValue(name[..end], out VirtualTable? owner)
+                && owner.HasShadowTable(name[(end + 1)..], table.Sql);
         });
         return tables;
     }

@@ -55,7 +55,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         // Otherwise a misspelled name would silently produce an empty backup.
         if (FindUnknown() is { } unknown)
         {
-            throw new KeyNotFoundException($"there is no table {unknown}");
+            throw new KeyNotFoundException($"no such table: {unknown}");
         }
 
         List<DumpedTable> tables =
@@ -85,8 +85,10 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             .Select(static table => RawText.Key(table.Name))
             .ToHashSet(StringComparer.Ordinal);
         List<(string Table, string Sql)> indexes = Schema("type='index'");
-        List<(string Table, string Sql)> late = indexes.FindAll(index => !written.Contains(RawText.Key(index.Table)));
-        foreach ((_, string sql) in indexes.Except(late).Concat(Schema("type='view'")))
+        List<(string Table, string Sql)> shadowIndexes = indexes.FindAll(index =>
+            !written.Contains(RawText.Key(index.Table))
+        );
+        foreach ((_, string sql) in indexes.Except(shadowIndexes).Concat(Schema("type='view'")))
         {
             Statement(sql);
             yield return true;
@@ -95,9 +97,9 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         var rebuilt = new List<DumpedTable>();
         foreach (DumpedTable table in tables.Where(static table => table.Virtual is not null))
         {
-            if (WhyNotMade(table) is { } why)
+            if (GetCreateError(table) is { } reason)
             {
-                Omit($"{RawText.Readable(table.Name)} {why}");
+                Omit($"{RawText.Readable(table.Name)} {reason}");
                 continue;
             }
 
@@ -108,9 +110,9 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
                 continue;
             }
 
-            if (WhyNotFilled(table) is { } unfilled)
+            if (GetFillError(table) is { } emptyReason)
             {
-                Omit($"{RawText.Readable(table.Name)} {unfilled}");
+                Omit($"{RawText.Readable(table.Name)} {emptyReason}");
             }
             else if (table.Virtual.Content is not null)
             {
@@ -132,7 +134,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
 
         // Triggers come last, or they would fire for each inserted row.
-        foreach ((_, string sql) in late.Concat(Schema("type='trigger'")))
+        foreach ((_, string sql) in shadowIndexes.Concat(Schema("type='trigger'")))
         {
             Statement(sql);
             yield return true;
@@ -150,7 +152,8 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         var found = new List<(string, string)>();
         using SqliteStatement read = RawText.Prepare(
             connection,
-            $"SELECT tbl_name, sql FROM sqlite_master WHERE sql IS NOT NULL AND tbl_name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND {condition} ORDER BY rowid"
+            "SELECT tbl_name, sql FROM sqlite_master WHERE sql IS NOT NULL AND tbl_name NOT LIKE '\\_graft\\_%' "
+                + $"ESCAPE '\\' AND {condition} ORDER BY rowid"
         );
         while (read.StepOrThrow())
         {
@@ -193,16 +196,16 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
     }
 
-    // If SQLite cannot open the table, it could not create it either: an FTS4 index may take its columns from a table
-    // that was dropped, or this library may lack the module.
-    private string? WhyNotMade(DumpedTable table)
+    // A table that SQLite cannot open could not be recreated from the dump either. For example, an FTS4 index may take
+    // its columns from a table that was dropped, or this library may lack the module.
+    private string? GetCreateError(DumpedTable table)
     {
         if (table.Virtual!.Content is { Length: > 0 } content && !IsWanted(content))
         {
-            return $"is a full-text index of {RawText.Readable(content)}, which isn't in this dump";
+            return $"is a full-text index on {RawText.Readable(content)}, which isn't included in this dump";
         }
 
-        return WhyNot($"SELECT * FROM main.{table.Quoted}", isRun: false) is { } error
+        return GetQueryError($"SELECT * FROM main.{table.Quoted}", isRun: false) is { } error
             ? $"can't be opened: {error}"
             : null;
     }
@@ -222,15 +225,16 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
     }
 
     // A table that the full-text index needs may have been dropped, even one of its own shadow tables.
-    private string? WhyNotFilled(DumpedTable table) =>
+    private string? GetFillError(DumpedTable table) =>
         table.Virtual!.Content?.Length == 0
-            ? "is a full-text index that keeps no texts: its entries can't be written as SQL, and it is empty here"
-        : WhyNot($"SELECT * FROM main.{table.Quoted} LIMIT 1", isRun: true) is { } error
-            ? $"can't be read, and it is empty here: {error}"
+            ? "is a contentless full-text index, whose entries can't be written as SQL, so it is empty in this dump"
+        : GetQueryError($"SELECT * FROM main.{table.Quoted} LIMIT 1", isRun: true) is { } error
+            ? $"can't be read, so it is empty in this dump: {error}"
         : null;
 
-    // Other errors, such as corruption, abort the dump.
-    private string? WhyNot(string query, bool isRun)
+    // Returns the message of a plain SQL error; null if the query works. Other errors, such as corruption, abort the
+    // dump.
+    private string? GetQueryError(string query, bool isRun)
     {
         try
         {
@@ -242,16 +246,16 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
 
             return null;
         }
-        catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
+        catch (SqliteException exception) when (ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
-            return failed.Message;
+            return exception.Message;
         }
     }
 
-    private void Omit(string what)
+    private void Omit(string description)
     {
-        _omitted.Add(what);
-        Text($"-- left out: {RawText.From(what.ReplaceLineEndings(" "))}\n");
+        _omitted.Add(description);
+        Text($"-- left out: {RawText.From(description.ReplaceLineEndings(" "))}\n");
     }
 
     private static bool HasWord(string sql, ReadOnlySpan<byte> word)

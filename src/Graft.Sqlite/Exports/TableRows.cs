@@ -13,7 +13,7 @@ internal sealed class TableRows : IDisposable
     private TableRows(string columns, string insert, SqliteStatement rows) =>
         (Columns, _insert, _rows) = (columns, insert, rows);
 
-    /// <summary>The list of dumped columns, including the rowid if no column is an alias for it.</summary>
+    /// <summary>The list of dumped columns, including the rowid if the table has no alias column for it.</summary>
     internal string Columns { get; }
 
     public void Dispose() => _rows.Dispose();
@@ -28,7 +28,7 @@ internal sealed class TableRows : IDisposable
                 .Where(column => !column.IsHidden || IsLanguage(table, column.Name))
                 .Select(static column => TableShape.Quoted(column.Name)),
         ];
-        bool isWhole = columns.TrueForAll(static column => !column.IsHidden);
+        bool hasAllColumns = columns.TrueForAll(static column => !column.IsHidden);
         if (
             table.Virtual?.IsTree != true
             && !ShowsRowId(connection, table, columns)
@@ -38,21 +38,21 @@ internal sealed class TableRows : IDisposable
             // This fails for a WITHOUT ROWID table, which has no such column.
             try
             {
-                return Read([rowId, .. names], isWhole: false);
+                return Read([rowId, .. names], hasAllColumns: false);
             }
             catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error) { }
         }
 
-        return Read(names, isWhole);
+        return Read(names, hasAllColumns);
 
         // NOT INDEXED reads in table order. An index would give a different order.
-        TableRows Read(List<string> selected, bool isWhole)
+        TableRows Read(List<string> selected, bool hasAllColumns)
         {
             string list = string.Join(',', selected);
             string from = table.Virtual is null ? $"main.{table.Quoted} NOT INDEXED" : $"main.{table.Quoted}";
             return new TableRows(
                 list,
-                $"INSERT INTO {table.Quoted}{(isWhole ? "" : $"({list})")} VALUES(",
+                $"INSERT INTO {table.Quoted}{(hasAllColumns ? "" : $"({list})")} VALUES(",
                 RawText.Prepare(connection, $"SELECT {list} FROM {from}")
             );
         }
@@ -98,8 +98,8 @@ internal sealed class TableRows : IDisposable
         return columns;
     }
 
-    // INTEGER PRIMARY KEY is an alias for the rowid unless it has its own index, as it does with DESC for historical
-    // reasons.
+    // An INTEGER PRIMARY KEY is an alias for the rowid unless the key has a separate index. For historical reasons,
+    // INTEGER PRIMARY KEY DESC has one.
     private static bool ShowsRowId(
         SqliteConnection connection,
         DumpedTable table,

@@ -11,7 +11,8 @@ internal sealed class VirtualTable
     private VirtualTable(string module) => _module = module.ToUpperInvariant();
 
     /// <summary>
-    /// The content table of a full-text index; empty if the index is contentless, null if it stores the content itself.
+    /// The content table of a full-text index; empty if the index is contentless, null if the index stores its own
+    /// content.
     /// </summary>
     internal string? Content => IsFullText ? _options.GetValueOrDefault("content") : null;
 

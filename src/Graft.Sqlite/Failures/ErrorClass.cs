@@ -15,19 +15,20 @@ internal static unsafe class ErrorClass
     // Slightly more than SQLITE_MAX_ALLOCATION_SIZE in SQLite's malloc.c. SQLite never requests a larger allocation.
     private const long LargestAllocation = 1L << 31;
 
-    // All values of a statement, doubled to allow for one of them growing (docs/internals/sqlite.md, C2).
-    private const long HeldAtLeast = 4L << 30;
-    private const long PieceBytes = 256L << 20;
+    // The memory for all values of a statement, doubled to allow for one of them growing (docs/internals/sqlite.md,
+    // C2).
+    private const long MinimumProbeBytes = 4L << 30;
+    private const long ProbeBlockBytes = 256L << 20;
 
     /// <summary>
     /// Whether SQLite has either rolled back the statement's partial changes, or kept them because of <c>OR FAIL</c> or
     /// <c>RAISE(FAIL)</c>.
     /// </summary>
     /// <remarks>
-    /// Inside a transaction, SQLite keeps a statement journal only if the compiled statement can abort with such an
-    /// error (<c>Parse.mayAbort</c> in sqliteInt.h, <c>sqlite3VdbeMakeReady</c>). Errors from functions and from a
-    /// STRICT table's type checks are not foreseen at compile time. For a virtual table, SQLite keeps the changes that
-    /// <c>UPDATE … FROM</c> made before its error, which has no extended code.
+    /// Inside a transaction, SQLite keeps a statement journal only if the compiled statement can abort with a
+    /// constraint error (<c>Parse.mayAbort</c> in sqliteInt.h, <c>sqlite3VdbeMakeReady</c>). Errors from functions and
+    /// from a STRICT table's type checks are not foreseen at compile time. For a virtual table, SQLite keeps the
+    /// changes that <c>UPDATE … FROM</c> made before the error, which has no extended code.
     /// </remarks>
     /// <param name="code">The extended result code.</param>
     /// <param name="statement">The failed statement.</param>
@@ -62,8 +63,8 @@ internal static unsafe class ErrorClass
         );
 
     /// <summary>
-    /// Whether an error of Graft's own SQL follows from the schema and the rows alone. Unlike <see cref="IsResult"/>,
-    /// this excludes the codes that can come from another statement of ours that is still running on this node.
+    /// Whether an error in Graft's own SQL depends only on the schema and the rows. Unlike <see cref="IsResult"/>, this
+    /// excludes the codes that another internal statement can cause while it is still running on this node.
     /// </summary>
     internal static bool FollowsFromData(int code) =>
         IsResult(code, fileFailed: false)
@@ -129,12 +130,12 @@ internal static unsafe class ErrorClass
 
     /// <summary>
     /// Whether this process could have allocated the memory that SQLite just failed to get. If so, SQLite itself
-    /// rejected the allocation, as it does on every node for a block above 2 GiB or a <c>sqlite3_mprintf</c> string
-    /// above its limit.
+    /// rejected the allocation, which happens on every node for a block above 2 GiB or for a <c>sqlite3_mprintf</c>
+    /// string that is too long.
     /// </summary>
     /// <remarks>
-    /// The statement has freed its memory by now. So this allocates the largest possible block plus SQLite's high-water
-    /// mark. The memory is never written, so it uses no physical pages.
+    /// The statement has already freed its memory, so this method allocates the largest possible block plus SQLite's
+    /// high-water mark. The memory is never written and therefore uses no physical pages.
     /// </remarks>
     private static bool HasMemory(SqliteLibrary library)
     {
@@ -145,13 +146,13 @@ internal static unsafe class ErrorClass
             return false;
         }
 
-        var pieces = new List<nint>();
+        var blocks = new List<nint>();
         try
         {
-            pieces.Add((nint)NativeMemory.Alloc((nuint)LargestAllocation));
-            for (long left = Math.Max(HeldAtLeast, library.MemoryHighwater(0)); left > 0; left -= PieceBytes)
+            blocks.Add((nint)NativeMemory.Alloc((nuint)LargestAllocation));
+            for (long left = Math.Max(MinimumProbeBytes, library.MemoryHighwater(0)); left > 0; left -= ProbeBlockBytes)
             {
-                pieces.Add((nint)NativeMemory.Alloc((nuint)PieceBytes));
+                blocks.Add((nint)NativeMemory.Alloc((nuint)ProbeBlockBytes));
             }
 
             return true;
@@ -162,9 +163,9 @@ internal static unsafe class ErrorClass
         }
         finally
         {
-            foreach (nint piece in pieces)
+            foreach (nint block in blocks)
             {
-                NativeMemory.Free((void*)piece);
+                NativeMemory.Free((void*)block);
             }
         }
     }

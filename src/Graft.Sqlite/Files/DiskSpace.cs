@@ -49,10 +49,10 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
         get
         {
             long now = Environment.TickCount64;
-            long lookedAt = Volatile.Read(ref _checkedAt);
+            long checkedAt = Volatile.Read(ref _checkedAt);
             if (
-                now - lookedAt >= Interval.TotalMilliseconds
-                && Interlocked.CompareExchange(ref _checkedAt, now, lookedAt) == lookedAt
+                now - checkedAt >= Interval.TotalMilliseconds
+                && Interlocked.CompareExchange(ref _checkedAt, now, checkedAt) == checkedAt
             )
             {
                 long bytes = free();
@@ -65,8 +65,8 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     }
 
     /// <summary>
-    /// Whether a <c>VACUUM</c> might run out of space, so that it is worth counting the database's free pages. Updated
-    /// when <see cref="IsShort"/> is read.
+    /// Whether a <c>VACUUM</c> might run out of disk space. Only then are the database's free pages worth counting.
+    /// Updated when <see cref="IsShort"/> is read.
     /// </summary>
     internal bool IsTight => _isTight;
 
@@ -96,15 +96,15 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
         {
             return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(directory)! : directory).TotalSize;
         }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return long.MaxValue;
         }
     }
 
     /// <summary>
-    /// Returns a function that reads the free space on a directory's disk. If the query fails, the disk is assumed not
-    /// to be full, and a write will show otherwise.
+    /// Returns a function that reads the free space on a directory's disk. If the free space can't be read, the disk is
+    /// assumed not to be full, and a failing write reveals a wrong assumption.
     /// </summary>
     internal static Func<long> FreeOn(string directory)
     {
@@ -115,7 +115,7 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
             {
                 return disk.AvailableFreeSpace;
             }
-            catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
                 return long.MaxValue;
             }

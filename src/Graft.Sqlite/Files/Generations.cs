@@ -26,7 +26,7 @@ internal sealed class Generations
     private long _images;
 
     /// <summary>Finds the current generation and deletes files left over from a crash.</summary>
-    /// <param name="disk">A disk rooted at the database's directory, which is created if it is missing.</param>
+    /// <param name="disk">A disk rooted at the database's directory. A missing directory is created.</param>
     /// <param name="directory">The same directory, as the path prefix for SQLite.</param>
     /// <exception cref="DiskException">The directory cannot be created, read or cleaned up.</exception>
     internal Generations(IDisk disk, string directory)
@@ -79,10 +79,10 @@ internal sealed class Generations
     internal bool IsRebuilding => _isRebuilding;
 
     /// <summary>
-    /// Reads <see cref="IsRebuilding"/> from its marker file, which it first creates if there is no database yet. Call
-    /// it before the database is created, so that a crash cannot leave a new database without the marker.
+    /// Reads <see cref="IsRebuilding"/> from the marker file, after creating that file if there is no database yet.
+    /// Call this method before the database is created, so that a crash cannot leave a new database without the marker.
     /// </summary>
-    /// <remarks>On a full disk it waits as <see cref="WriteIncoming"/> does.</remarks>
+    /// <remarks>Waits on a full disk, like <see cref="WriteIncoming"/>.</remarks>
     internal void TrackRebuild()
     {
         if (!HasState)
@@ -98,7 +98,7 @@ internal sealed class Generations
         _isRebuilding = _disk.FileExists(RebuildMarkerName);
     }
 
-    /// <summary>Clears <see cref="IsRebuilding"/> and durably deletes its marker file. Thread-safe.</summary>
+    /// <summary>Clears <see cref="IsRebuilding"/> and durably deletes the marker file. Thread-safe.</summary>
     internal void EndRebuild()
     {
         if (!_isRebuilding)
@@ -125,7 +125,7 @@ internal sealed class Generations
     /// <summary>Fsyncs the directory, which makes a new generation's name durable.</summary>
     internal void FlushNames() => _disk.FlushDirectory(string.Empty);
 
-    /// <summary>Returns an unused path for a copy.</summary>
+    /// <summary>Returns an unused path for a temporary copy of a database.</summary>
     internal string NewImage() =>
         PathOf(string.Create(CultureInfo.InvariantCulture, $"{ImagePrefix}{Interlocked.Increment(ref _images)}.db"));
 
@@ -199,8 +199,8 @@ internal sealed class Generations
     }
 
     /// <summary>
-    /// Opens a database file for raw reads. No SQLite connection may have it open, because closing this handle would
-    /// release that connection's locks (docs/internals/sqlite.md, K2).
+    /// Opens a database file for raw reads. The file must not be open in any SQLite connection, because closing this
+    /// handle would release that connection's locks (docs/internals/sqlite.md, K2).
     /// </summary>
     /// <param name="database">The file's path.</param>
     internal IDiskFile Open(string database) => _disk.Open(Path.GetFileName(database), DiskAccess.Read);
@@ -226,7 +226,8 @@ internal sealed class Generations
     }
 
     /// <summary>
-    /// Retires the current state because it is unknown how much of it reached the disk. The next start finds no state.
+    /// Marks the current state as failed, because an unknown part of the state may not have reached the disk. The next
+    /// start finds no state.
     /// </summary>
     internal void Fail()
     {
@@ -235,18 +236,19 @@ internal sealed class Generations
     }
 
     /// <summary>
-    /// Keeps a diverged database for diagnosis. Only the most recent one is kept, because it is as large as the state.
+    /// Keeps a diverged database for diagnosis. Only the most recent one is kept, because each is as large as the
+    /// state.
     /// </summary>
-    /// <param name="database">Its path. It must no longer be written to.</param>
+    /// <param name="database">The path of the database, which must no longer be written to.</param>
     internal void SetAside(string database)
     {
         Delete(PathOf(WrongName));
-        foreach (string end in FileSuffixes)
+        foreach (string suffix in FileSuffixes)
         {
-            string name = Path.GetFileName(database) + end;
+            string name = Path.GetFileName(database) + suffix;
             if (_disk.FileExists(name))
             {
-                _disk.Rename(name, WrongName + end);
+                _disk.Rename(name, WrongName + suffix);
             }
         }
     }
@@ -255,9 +257,9 @@ internal sealed class Generations
     /// <param name="database">The database's path.</param>
     internal void Delete(string database)
     {
-        foreach (string end in FileSuffixes)
+        foreach (string suffix in FileSuffixes)
         {
-            string name = Path.GetFileName(database) + end;
+            string name = Path.GetFileName(database) + suffix;
             _disk.DeleteIfExists(name);
         }
     }

@@ -28,13 +28,13 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
     }
 
     /// <summary>Reserves space for a growing file.</summary>
-    /// <returns>False if there is not enough.</returns>
+    /// <returns>False if there is not enough space.</returns>
     internal bool TryTake(long bytes) => TryTake(bytes, _current);
 
     /// <summary>Reserves space for a given share instead of the current thread's.</summary>
     /// <param name="bytes">The number of bytes.</param>
     /// <param name="share">The share to charge; null for none.</param>
-    /// <returns>False if there is not enough.</returns>
+    /// <returns>False if there is not enough space.</returns>
     internal bool TryTake(long bytes, TemporaryShare? share)
     {
         long used = Interlocked.Add(ref _used, bytes);

@@ -1,4 +1,4 @@
-#pragma warning disable CA1031 // Any failure to save a page must cost only the forks, never the writer.
+#pragma warning disable CA1031 // A failure to save a page must affect only the forks, never the writer.
 
 namespace Graft.Sqlite;
 
@@ -6,7 +6,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// <para>
 /// The writer overwrites pages in two cases: a checkpoint writes to the database file, or the WAL is reset. A page is
-/// saved only if a fork would otherwise lose it, that is, if it changed during the fork's lifetime.
+/// saved only if a fork would otherwise lose it, that is, if the page changed during the fork's lifetime.
 /// </para>
 /// <para>
 /// A page is saved under a lock before it is overwritten. A fork first reads the file without the lock, and then checks
@@ -32,8 +32,8 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
     // The last frame written since the WAL was reset, whether committed or not.
     private uint _lastFrame;
 
-    // The smallest page count that the file was truncated to since then. The file may have grown again, filled with
-    // zeros.
+    // The smallest page count that the database file was truncated to since the WAL was reset. The file may have grown
+    // again, filled with zeros.
     private long _fewestPages = long.MaxValue;
     private long _time;
 
@@ -57,7 +57,10 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
 
             if (_main == null || _wal == null)
             {
-                throw new SqliteException(ResultCode.CannotOpen, "The database isn't open for writing.");
+                throw new SqliteException(
+                    ResultCode.CannotOpen,
+                    "Can't create a fork: the database isn't open for writing."
+                );
             }
 
             fork.Begin(_index!, LengthOfDatabase(), ++_time);
@@ -70,18 +73,18 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
     /// <summary>Stops retaining pages for a fork's snapshot. Thread-safe.</summary>
     internal void Remove(Fork fork)
     {
-        IDisposable? left = null;
+        IDisposable? oldStorage = null;
         lock (_gate)
         {
             Drop(fork);
             if (_forks.Count == 0)
             {
                 writer.Unsubscribe(this);
-                left = _saved.IsEmpty ? null : _saved.Clear();
+                oldStorage = _saved.IsEmpty ? null : _saved.Clear();
             }
         }
 
-        left?.Dispose();
+        oldStorage?.Dispose();
     }
 
     /// <summary>Marks all forks as lost. Thread-safe.</summary>
@@ -100,7 +103,7 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
     }
 
     /// <summary>Finds the version of a page that was in the database file at the given time. Thread-safe.</summary>
-    /// <returns>Its slot; negative if that version is still in the file.</returns>
+    /// <returns>The slot of the saved version; negative if that version is still in the file.</returns>
     internal long Find(uint page, long time)
     {
         lock (_gate)
@@ -220,7 +223,7 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
             long time = fork.Remains?.Time ?? fork.Time;
             if (time > Math.Max(saved, until))
             {
-                // A fork reads the page from the WAL if one of its frames contains the page.
+                // A fork reads the page from the WAL if one of the fork's frames contains the page.
                 bool readsWal =
                     fork.Frames > 0 && (first ??= _index!.FirstFrameOf(page, _lastFrame)) > 0 && first <= fork.Frames;
                 until = readsWal ? until : time;
@@ -303,7 +306,9 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
         long length;
         FileHeader* file = SqliteVfs.Under(_main);
         int code = file->Methods->Size(file, &length);
-        return code == ResultCode.Ok ? length : throw new SqliteException(code, "The database's length is unknown.");
+        return code == ResultCode.Ok
+            ? length
+            : throw new SqliteException(code, "Failed to get the size of the database file.");
     }
 
     // Reads a page into _page. Returns false on a short read.
@@ -315,7 +320,7 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
             int code = file->Methods->Read(file, page, PageBytes, offset);
             return code is ResultCode.Ok or ResultCode.InputOutputShortRead
                 ? code == ResultCode.Ok
-                : throw new SqliteException(code, "The writer's file can't be read.");
+                : throw new SqliteException(code, "Failed to read a page from the database file or the WAL.");
         }
     }
 }

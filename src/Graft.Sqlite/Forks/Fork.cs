@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A private copy-on-write view of the database as of one commit. Writes to it never reach the database. Use from one
-/// thread at a time, except where a member is documented otherwise.
+/// A private copy-on-write view of the database as of one commit. Writes to the fork never reach the database. Use from
+/// one thread at a time, except where a member is documented otherwise.
 /// </summary>
 /// <remarks>See docs/internals/sqlite.md, section 16.</remarks>
 internal sealed unsafe class Fork : IDisposable
@@ -41,15 +41,16 @@ internal sealed unsafe class Fork : IDisposable
     internal bool IsLost => _isLost;
 
     /// <summary>
-    /// Whether <see cref="Renew"/> may be called: the fork is not lost, no file operation has failed, and nothing was
-    /// committed to it. After such a commit, SQLite could mistake its cached schema for the database's.
+    /// Whether <see cref="Renew"/> may be called: the fork is not lost, no file operation has failed, and no
+    /// transaction was committed in the fork. After such a commit, SQLite could mistake its cached schema for the
+    /// database's.
     /// </summary>
     internal bool CanRenew =>
         !_isLost && (!_index.IsChanged || Planted.DirtyForkReused) && _factory?.SawFailure != true;
 
     /// <summary>
-    /// The store's logical time at which the fork was taken. This and the next properties are managed by the store,
-    /// under its lock.
+    /// The store's logical time at which the fork was created. This property and the next two are managed by the
+    /// <see cref="CopyOnWritePageSaver"/>, under its lock.
     /// </summary>
     internal long Time { get; private set; }
 
@@ -58,7 +59,7 @@ internal sealed unsafe class Fork : IDisposable
 
     /// <summary>
     /// The retained frames of the WAL that the fork started with; null if that WAL has not been reset, or the fork
-    /// needs none of it.
+    /// needs none of the frames.
     /// </summary>
     internal RetainedWalFrames? Remains { get; private set; }
 
@@ -68,7 +69,7 @@ internal sealed unsafe class Fork : IDisposable
     /// <summary>Returns the offset of a frame's page data in the WAL.</summary>
     internal static long OffsetOf(uint frame) => WalHeadBytes + ((frame - 1L) * FrameBytes) + FrameHeadBytes;
 
-    /// <summary>Releases the fork. Its memory is freed once its connections are closed. Thread-safe.</summary>
+    /// <summary>Releases the fork. The memory is freed once the fork's connections are closed. Thread-safe.</summary>
     public void Dispose()
     {
         if (!_disposed)
@@ -88,8 +89,8 @@ internal sealed unsafe class Fork : IDisposable
     }
 
     /// <summary>
-    /// Stops retaining pages for the fork until <see cref="Renew"/>. Its connections must not read in the meantime.
-    /// Thread-safe.
+    /// Stops retaining pages for the fork until <see cref="Renew"/>. The fork's connections must not read in the
+    /// meantime. Thread-safe.
     /// </summary>
     internal void Suspend() => _store.Suspend(this);
 
@@ -106,7 +107,10 @@ internal sealed unsafe class Fork : IDisposable
     {
         if (!CanRenew)
         {
-            throw new InvalidOperationException("This fork was committed to, or it has failed. Take another one.");
+            throw new InvalidOperationException(
+                "This fork can't be renewed because it has failed or contains a committed transaction. "
+                    + "Create a new fork."
+            );
         }
 
         if (Planted.DirtyForkReused && _index.IsChanged)
@@ -118,7 +122,7 @@ internal sealed unsafe class Fork : IDisposable
         _store.Begin(this, writer);
     }
 
-    /// <summary>Frees the fork's memory. All its connections must be closed.</summary>
+    /// <summary>Frees the fork's memory. All connections to the fork must be closed.</summary>
     internal void Free()
     {
         _index.Dispose();
@@ -139,7 +143,7 @@ internal sealed unsafe class Fork : IDisposable
     internal void OnWalReset(RetainedWalFrames remains) => (Frames, Remains) = (0, remains);
 
     /// <summary>
-    /// Makes all further reads fail. Called by the store before it discards anything that the fork needs.
+    /// Makes all further reads fail. Called by the store before discarding anything that the fork needs.
     /// </summary>
     internal void Lose()
     {

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A fork's private WAL index. It starts as a copy of the writer's, and the fork's connection appends to it.
+/// A fork's private WAL index, which starts as a copy of the writer's index and grows as the fork's connection writes.
 /// </summary>
 internal sealed unsafe class ForkIndex : WalIndex, IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed unsafe class ForkIndex : WalIndex, IDisposable
         _head = source.Head;
         if (source.CheckpointedFrames == _head.Frames && _head.Frames > 0)
         {
-            // The WAL is fully checkpointed. A reader would skip it too (walTryBeginRead).
+            // The WAL is fully checkpointed, so skip it, as a reader would (walTryBeginRead).
             _head.Frames = 0;
             _head.Seal();
         }

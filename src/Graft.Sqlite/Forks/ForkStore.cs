@@ -8,14 +8,14 @@ internal sealed class ForkStore : IDisposable
 {
     private const int SavedChunksInMemory = 64;
     private const long DefaultBytesMax = 1L << 30;
-    private const long AnswerBytesMax = 4L << 30;
+    private const long ResultBytesMax = 4L << 30;
 
     private static long _temporary;
 
     private readonly string _path;
     private readonly TemporaryBudget _writeBudget;
     private readonly TemporaryBudget _resultBudget;
-    private readonly CopyOnWritePageSaver _keeper;
+    private readonly CopyOnWritePageSaver _pageSaver;
     private readonly SharedReads _database;
     private readonly SharedReads _wal;
     private int _count;
@@ -44,17 +44,17 @@ internal sealed class ForkStore : IDisposable
         connections.Retain(path);
         (Connections, _path) = (connections, path);
         _writeBudget = new TemporaryBudget(bytesMax, space);
-        _resultBudget = new TemporaryBudget(Math.Min(AnswerBytesMax, quarter), space);
-        var savedRoom = new TemporaryBudget(bytesMax, space);
-        _keeper = new CopyOnWritePageSaver(connections.Writer, () =>
-            new ScratchBytes(NewFile, SavedChunksInMemory, savedRoom)
+        _resultBudget = new TemporaryBudget(Math.Min(ResultBytesMax, quarter), space);
+        var savedPagesBudget = new TemporaryBudget(bytesMax, space);
+        _pageSaver = new CopyOnWritePageSaver(connections.Writer, () =>
+            new ScratchBytes(NewFile, SavedChunksInMemory, savedPagesBudget)
         );
         _database = new SharedReads(connections.Files, path, SqliteVfs.MainDatabase);
         _wal = new SharedReads(connections.Files, path + "-wal", SqliteVfs.Wal);
     }
 
     /// <summary>The size of the pages saved for forks, in bytes. Thread-safe.</summary>
-    internal long SavedBytes => _keeper.SavedBytes;
+    internal long SavedBytes => _pageSaver.SavedBytes;
 
     /// <summary>The number of forks, including lost ones. Thread-safe.</summary>
     internal int Count => Volatile.Read(ref _count);
@@ -65,12 +65,12 @@ internal sealed class ForkStore : IDisposable
     /// <summary>The writer's connection factory.</summary>
     internal ConnectionFactory Connections { get; }
 
-    /// <summary>Closes the store. Its forks can no longer read. Thread-safe.</summary>
+    /// <summary>Closes the store, after which forks can no longer read. Thread-safe.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
         {
-            _keeper.LoseAll();
+            _pageSaver.LoseAll();
             Release();
         }
     }
@@ -103,24 +103,26 @@ internal sealed class ForkStore : IDisposable
         ObjectDisposedException.ThrowIf(IsDisposed, this);
         if (!writer.IsAutocommit)
         {
-            throw new InvalidOperationException("A fork is taken between two transactions.");
+            throw new InvalidOperationException("A fork can't be created while the writer has an open transaction.");
         }
 
-        _keeper.Remove(fork);
-        _keeper.Add(fork);
+        _pageSaver.Remove(fork);
+        _pageSaver.Add(fork);
     }
 
-    /// <summary>Stops retaining pages for a fork until it is restarted. Thread-safe.</summary>
-    internal void Suspend(Fork fork) => _keeper.Remove(fork);
+    /// <summary>Stops retaining pages for a fork until the next <see cref="Begin"/>. Thread-safe.</summary>
+    internal void Suspend(Fork fork) => _pageSaver.Remove(fork);
 
     /// <summary>Unregisters a disposed fork. Thread-safe.</summary>
     internal void Remove(Fork fork)
     {
-        _keeper.Remove(fork);
+        _pageSaver.Remove(fork);
         Interlocked.Decrement(ref _count);
     }
 
-    /// <summary>Releases a reference, once a fork's memory is freed and it has no more reads. Thread-safe.</summary>
+    /// <summary>
+    /// Releases a reference, for example once a fork's memory is freed and no read is in progress. Thread-safe.
+    /// </summary>
     internal void Release()
     {
         if (Interlocked.Decrement(ref _refCount) == 0)
@@ -141,15 +143,15 @@ internal sealed class ForkStore : IDisposable
     /// <returns>Null if the database has been closed.</returns>
     internal ScratchBytes? NewAnswer()
     {
-        int users;
+        int count;
         do
         {
-            users = Volatile.Read(ref _refCount);
-            if (users == 0)
+            count = Volatile.Read(ref _refCount);
+            if (count == 0)
             {
                 return null;
             }
-        } while (Interlocked.CompareExchange(ref _refCount, users + 1, users) != users);
+        } while (Interlocked.CompareExchange(ref _refCount, count + 1, count) != count);
         return new ScratchBytes(NewFile, 0, _resultBudget, TemporaryBudget.Current, Release);
     }
 
@@ -163,9 +165,10 @@ internal sealed class ForkStore : IDisposable
     {
         int code = _database.Read(bytes, ((page - 1L) * FixedSettings.PageSize) + start);
 
-        // A page is saved before it is overwritten. So if it has not been saved by now, the read above was consistent.
-        long slot = Planted.ForkSeesLaterCommits ? -1 : _keeper.Find(page, time);
-        return slot < 0 ? code : _keeper.Read(bytes, slot, start);
+        // A page is always saved before being overwritten. So if no saved version exists by now, the read above was
+        // consistent.
+        long slot = Planted.ForkSeesLaterCommits ? -1 : _pageSaver.Find(page, time);
+        return slot < 0 ? code : _pageSaver.Read(bytes, slot, start);
     }
 
     /// <summary>Reads part of the WAL that a fork started with. Thread-safe.</summary>
@@ -178,14 +181,14 @@ internal sealed class ForkStore : IDisposable
     /// <returns>The SQLite result code.</returns>
     internal int ReadWal(Fork fork, Span<byte> bytes, long offset, out RetainedWalFrames? remains)
     {
-        remains = _keeper.RemainsOf(fork);
+        remains = _pageSaver.RemainsOf(fork);
         int code = remains is null ? _wal.Read(bytes, offset) : ResultCode.Ok;
-        remains ??= _keeper.RemainsOf(fork);
+        remains ??= _pageSaver.RemainsOf(fork);
         return code;
     }
 
     /// <inheritdoc cref="SavedPages.Read"/>
-    internal int ReadSaved(long slot, Span<byte> bytes, int start) => _keeper.Read(bytes, slot, start);
+    internal int ReadSaved(long slot, Span<byte> bytes, int start) => _pageSaver.Read(bytes, slot, start);
 
     // Generations deletes leftover files with this suffix at startup.
     private unsafe VfsFile? NewFile() =>

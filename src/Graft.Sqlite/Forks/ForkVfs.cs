@@ -6,7 +6,7 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A fork's VFS. It serves one database and one WAL, regardless of their names. Temporary files go to the disk.
+/// A fork's VFS, which serves one database and one WAL, regardless of their names. Temporary files go to the disk.
 /// </summary>
 internal sealed unsafe class ForkVfs : IVfs
 {

@@ -3,7 +3,7 @@ namespace Graft.Sqlite;
 /// <summary>The frames that forks still need from a WAL that has been reset.</summary>
 /// <remarks>
 /// At a reset the WAL is fully checkpointed. So a frame's page is read from the database, unless a later frame of the
-/// same WAL changed it or the database was truncated below it.
+/// same WAL changed the page or a truncation removed the page from the database.
 /// </remarks>
 /// <param name="time">The time of the reset.</param>
 internal sealed class RetainedWalFrames(long time)
@@ -23,7 +23,7 @@ internal sealed class RetainedWalFrames(long time)
     internal void Add(uint frame, long slot) => _slots.Add(frame, slot);
 
     /// <summary>Finds a frame. Thread-safe.</summary>
-    /// <returns>Its slot; negative if its page is to be read from the database.</returns>
+    /// <returns>The frame's slot; negative if the page must be read from the database.</returns>
     internal long Find(uint frame) => _slots.TryGetValue(frame, out long slot) ? slot : -1;
 
     /// <summary>Returns the frames that must be retained.</summary>
@@ -36,7 +36,7 @@ internal sealed class RetainedWalFrames(long time)
         uint lowest = ends.Min();
         var kept = new List<uint>();
 
-        // For each page, the next frame in the WAL that contains it.
+        // Maps each page to the next WAL frame that contains that page.
         var later = new Dictionary<uint, uint>();
         for (uint frame = last; frame > 0; frame--)
         {

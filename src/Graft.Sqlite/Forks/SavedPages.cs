@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>Stores the versions of overwritten database pages that forks still need.</summary>
 /// <remarks>
 /// Times are the logical times of the <see cref="ForkStore"/>. All members except <see cref="Read"/> and
-/// <see cref="Bytes"/> must be used under its lock.
+/// <see cref="Bytes"/> must be used under the lock of the <see cref="CopyOnWritePageSaver"/>.
 /// </remarks>
 /// <param name="makeBytes">Creates the storage for the pages.</param>
 internal sealed class SavedPages(Func<ScratchBytes> makeBytes)
@@ -34,14 +34,14 @@ internal sealed class SavedPages(Func<ScratchBytes> makeBytes)
     internal long NewestOf(uint page) => _newest.TryGetValue(page, out SavedPage? newest) ? newest.Until : 0;
 
     /// <summary>Finds the version of a page that was in the file at the given time.</summary>
-    /// <returns>Its slot; negative if that version is still in the file.</returns>
+    /// <returns>The slot of the saved version; negative if that version is still in the file.</returns>
     internal long Find(uint page, long time)
     {
         long slot = -1;
         SavedPage? newest = _newest.GetValueOrDefault(page);
-        for (SavedPage? each = newest; each is not null && each.Until >= time; each = each.Older)
+        for (SavedPage? version = newest; version is not null && version.Until >= time; version = version.Older)
         {
-            slot = each.Slot;
+            slot = version.Slot;
         }
 
         return slot;
@@ -91,25 +91,26 @@ internal sealed class SavedPages(Func<ScratchBytes> makeBytes)
         foreach ((uint page, SavedPage newest) in _newest)
         {
             SavedPage? kept = null;
-            for (SavedPage? each = newest; each is not null; each = each.Older)
+            for (SavedPage? version = newest; version is not null; version = version.Older)
             {
-                // A version is needed if a fork's time lies between the end of the previous version and its own end.
-                if (CountUntil(times, each.Until) > CountUntil(times, each.Older?.Until ?? 0))
+                // A version is needed if a fork's time lies between the end of the previous version and the end of this
+                // one.
+                if (CountUntil(times, version.Until) > CountUntil(times, version.Older?.Until ?? 0))
                 {
                     if (kept is null)
                     {
-                        CollectionsMarshal.GetValueRefOrNullRef(_newest, page) = each;
+                        CollectionsMarshal.GetValueRefOrNullRef(_newest, page) = version;
                     }
                     else
                     {
-                        kept.Older = each;
+                        kept.Older = version;
                     }
 
-                    kept = each;
+                    kept = version;
                 }
                 else
                 {
-                    Free(each.Slot);
+                    Free(version.Slot);
                 }
             }
 

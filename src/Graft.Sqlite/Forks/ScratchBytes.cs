@@ -2,19 +2,19 @@ namespace Graft.Sqlite;
 
 /// <summary>Non-durable storage that keeps its first bytes in memory and spills the rest to a temporary file.</summary>
 /// <remarks>
-/// Only one thread may write. Other threads may read data that was written before it was published to them.
+/// Only one thread may write. Other threads may read data once the writing thread has published it to them.
 /// </remarks>
 /// <param name="makeFile">Creates the file, or returns null on failure.</param>
 /// <param name="chunksMax">The number of in-memory chunks of <see cref="ChunkBytes"/> each.</param>
-/// <param name="room">The budget that the file is charged to.</param>
+/// <param name="budget">The budget that the file is charged to.</param>
 /// <param name="share">The share of that budget to charge; null for none.</param>
-/// <param name="ended">Called once, on disposal.</param>
+/// <param name="onDisposed">Called once, on disposal.</param>
 internal sealed class ScratchBytes(
     Func<VfsFile?> makeFile,
     int chunksMax,
-    TemporaryBudget room,
+    TemporaryBudget budget,
     TemporaryShare? share = null,
-    Action? ended = null
+    Action? onDisposed = null
 ) : IDisposable
 {
     internal const int ChunkBytes = 32 * 1024;
@@ -25,7 +25,7 @@ internal sealed class ScratchBytes(
     private readonly Lock _gate = new();
     private VfsFile? _file;
     private long _fileBytes;
-    private Action? _ended = ended;
+    private Action? _onDisposed = onDisposed;
 
     private long MemoryBytes => (long)_chunks.Length * ChunkBytes;
 
@@ -36,11 +36,11 @@ internal sealed class ScratchBytes(
         {
             _file?.Dispose();
             _file = null;
-            room.Release(_fileBytes, share);
+            budget.Release(_fileBytes, share);
             _fileBytes = 0;
         }
 
-        Interlocked.Exchange(ref _ended, null)?.Invoke();
+        Interlocked.Exchange(ref _onDisposed, null)?.Invoke();
     }
 
     /// <summary>Writes at an offset.</summary>
@@ -95,7 +95,7 @@ internal sealed class ScratchBytes(
         lock (_gate)
         {
             long more = Math.Max(0, offset + bytes.Length - _fileBytes);
-            if (more > 0 && !room.TryTake(more, share))
+            if (more > 0 && !budget.TryTake(more, share))
             {
                 return ResultCode.Full;
             }

@@ -1,14 +1,16 @@
 namespace Graft.Sqlite;
 
 /// <summary>Lets several threads read a file, using a separate descriptor for each concurrent read.</summary>
-/// <remarks>A SQLite library built without <c>pread</c> seeks before it reads.</remarks>
+/// <remarks>
+/// Descriptors can't be shared, because a SQLite library built without <c>pread</c> seeks before each read.
+/// </remarks>
 internal sealed unsafe class SharedReads : IDisposable
 {
     private readonly VfsTable* _vfs;
     private readonly string _path;
     private readonly int _kind;
     private readonly Stack<VfsFile> _free = new();
-    private bool _ended;
+    private bool _isDisposed;
 
     internal SharedReads(VfsTable* vfs, string path, int kind)
     {
@@ -21,7 +23,7 @@ internal sealed unsafe class SharedReads : IDisposable
     {
         lock (_free)
         {
-            _ended = true;
+            _isDisposed = true;
             while (_free.TryPop(out VfsFile? file))
             {
                 file.Dispose();
@@ -35,7 +37,7 @@ internal sealed unsafe class SharedReads : IDisposable
         VfsFile? file;
         lock (_free)
         {
-            if (!_free.TryPop(out file) && !_ended)
+            if (!_free.TryPop(out file) && !_isDisposed)
             {
                 file = VfsFile.OpenToRead(_vfs, _path, _kind);
             }
@@ -49,7 +51,7 @@ internal sealed unsafe class SharedReads : IDisposable
         int code = file.Read(bytes, offset);
         lock (_free)
         {
-            if (!_ended)
+            if (!_isDisposed)
             {
                 _free.Push(file);
                 return code;

@@ -18,7 +18,7 @@ internal abstract unsafe class WalIndex
     internal static int BlockOf(uint frame) =>
         (int)((frame + FramesPerBlock - FramesInFirstBlock - 1) / FramesPerBlock);
 
-    /// <summary>Returns the page number of a one-based frame; 0 if the index has no entry for it.</summary>
+    /// <summary>Returns the page number of a one-based frame; 0 if the frame is not in the index.</summary>
     internal uint PageOf(uint frame)
     {
         int index = BlockOf(frame);
@@ -50,7 +50,7 @@ internal abstract unsafe class WalIndex
 
     private static uint* PagesOf(byte* block, int index) => (uint*)(index == 0 ? block + HeadBytes : block);
 
-    // Like walFindFrame, except that it finds the first frame instead of the last.
+    // Like walFindFrame, but finds the first frame instead of the last.
     private static uint Find(byte* block, int index, uint page)
     {
         uint* pages = PagesOf(block, index);

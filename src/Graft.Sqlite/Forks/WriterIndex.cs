@@ -17,7 +17,7 @@ internal sealed unsafe class WriterIndex(FileHeader* main) : WalIndex
             WalIndexHeader* heads = (WalIndexHeader*)Block(0);
             return heads != null && heads->IsInitialized != 0 && heads[0].IsSame(heads[1])
                 ? heads[0]
-                : throw new SqliteException(ResultCode.Busy, "The index of the WAL isn't whole.");
+                : throw new SqliteException(ResultCode.Busy, "The WAL index header is uninitialized or inconsistent.");
         }
     }
 

@@ -8,8 +8,9 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Replacements for the SQLite functions that build strings without checking the value limit. Results are identical up
-/// to that limit; beyond it they fail immediately with <c>string or blob too big</c>. SQLite's versions continue until
-/// memory runs out or an allocation reaches 2 GiB (<c>jsonStringGrow</c> in json.c, <c>concatFuncCore</c> in func.c).
+/// to that limit. Above the limit, the replacements fail immediately with <c>string or blob too big</c>. SQLite's
+/// versions continue until memory runs out or an allocation reaches 2 GiB (<c>jsonStringGrow</c> in json.c,
+/// <c>concatFuncCore</c> in func.c).
 /// </summary>
 /// <remarks>No exception escapes a callback.</remarks>
 internal sealed unsafe class CollectingFunctions : IDisposable
@@ -20,13 +21,14 @@ internal sealed unsafe class CollectingFunctions : IDisposable
     private const int SetsSubtype = 0x1000000;
     private const uint JsonSubtype = 'J';
 
-    // Affects replicated step counts, so it must not change. Version 0.2.0 kept a buffer of up to this size between
-    // calls. Starting with the largest one counts the fewest steps, so replaying its log keeps acknowledged writes.
+    // This value affects replicated step counts and must not change. Version 0.2.0 kept a buffer of up to this size
+    // between calls. Starting with the largest such buffer counts the fewest steps, so writes that 0.2.0 acknowledged
+    // still succeed when its log is replayed.
     private const int InitialCapacity = 64 << 10;
 
-    // From this version on, a row with a NULL name is left out of an object, and a NUL terminates a name
-    // (jsonObjectStep).
-    private const int FirstAlike = 3_053_003;
+    // The first SQLite version whose built-in functions match these replacements. From this version on, a row with a
+    // NULL name is omitted from an object, and a NUL terminates a name (jsonObjectStep).
+    private const int FirstCompatibleVersion = 3_053_003;
 
     private static readonly (string Name, CollectingFunction Function)[] All =
     [
@@ -66,9 +68,9 @@ internal sealed unsafe class CollectingFunctions : IDisposable
 
         // SQLite rejects these argument counts at prepare time. Do the same, so that no schema can contain a call that
         // other programs could not read.
-        Refuse(connection, "concat", 0);
-        Refuse(connection, "concat_ws", 0);
-        Refuse(connection, "concat_ws", 1);
+        RejectArgumentCount(connection, "concat", 0);
+        RejectArgumentCount(connection, "concat_ws", 0);
+        RejectArgumentCount(connection, "concat_ws", 1);
     }
 
     /// <summary>The maximum length of a result.</summary>
@@ -81,7 +83,9 @@ internal sealed unsafe class CollectingFunctions : IDisposable
     /// Null if the library's built-in versions may give different results, in which case they are kept.
     /// </returns>
     internal static CollectingFunctions? Replace(SqliteConnection connection, SqliteConnection original) =>
-        connection.Library.VersionNumber >= FirstAlike ? new CollectingFunctions(connection, original) : null;
+        connection.Library.VersionNumber >= FirstCompatibleVersion
+            ? new CollectingFunctions(connection, original)
+            : null;
 
     public void Dispose()
     {
@@ -102,8 +106,8 @@ internal sealed unsafe class CollectingFunctions : IDisposable
         : [1];
 
     // A function without an implementation yields "wrong number of arguments" (sqlite3FindFunction in SQLite's
-    // callback.c). It must be registered first so that its implementation can be removed.
-    private void Refuse(SqliteConnection connection, string function, int count)
+    // callback.c). The function must be registered first so that the implementation can be removed.
+    private void RejectArgumentCount(SqliteConnection connection, string function, int count)
     {
         Register(connection, function, count, CollectingFunction.Concat, (nint)_slots);
         fixed (byte* name = SqliteLibrary.Terminated(function))
@@ -118,7 +122,7 @@ internal sealed unsafe class CollectingFunctions : IDisposable
 
     private void Register(SqliteConnection connection, string function, int count, CollectingFunction kind, nint slot)
     {
-        int marks =
+        int subtypeFlags =
             function.StartsWith("concat", StringComparison.Ordinal) || kind == CollectingFunction.Pretty
                 ? 0
                 : ReadsSubtypes | SetsSubtype;
@@ -129,7 +133,7 @@ internal sealed unsafe class CollectingFunctions : IDisposable
                     connection.Handle,
                     name,
                     count,
-                    Flags | marks,
+                    Flags | subtypeFlags,
                     slot,
                     &Step,
                     &Final,
@@ -137,7 +141,7 @@ internal sealed unsafe class CollectingFunctions : IDisposable
                     &Inverse,
                     0
                 )
-                : _library.CreateFunctionV2(connection.Handle, name, count, Flags | marks, slot, &Call, 0, 0, 0);
+                : _library.CreateFunctionV2(connection.Handle, name, count, Flags | subtypeFlags, slot, &Call, 0, 0, 0);
             if (code != ResultCode.Ok)
             {
                 throw connection.Failed(code);

@@ -12,8 +12,8 @@ namespace Graft.Sqlite;
 /// on every node.
 /// </summary>
 /// <remarks>
-/// They are allowed in statements but not in a schema: a program that opens a backup does not have them, and could not
-/// write to a table with an index that uses one. No exception escapes a callback.
+/// The functions are allowed in statements but not in a schema: another program that opens a backup lacks them, and
+/// could not write to a table with an index that uses one. No exception escapes a callback.
 /// </remarks>
 internal sealed unsafe class DecimalFunctions : IDisposable
 {
@@ -45,16 +45,16 @@ internal sealed unsafe class DecimalFunctions : IDisposable
     ];
 
     private readonly SqliteLibrary _library;
-    private readonly MeteredFunctions _prices;
+    private readonly MeteredFunctions _meter;
     private readonly Slot* _slots;
     private GCHandle _self;
 
     /// <summary>Registers the functions on a connection.</summary>
     /// <param name="connection">The connection to register them on.</param>
-    /// <param name="prices">The meter that calls are charged to.</param>
-    internal DecimalFunctions(SqliteConnection connection, MeteredFunctions prices)
+    /// <param name="meter">The meter that calls are charged to.</param>
+    internal DecimalFunctions(SqliteConnection connection, MeteredFunctions meter)
     {
-        (_library, _prices) = (connection.Library, prices);
+        (_library, _meter) = (connection.Library, meter);
         _self = GCHandle.Alloc(this);
         _slots = (Slot*)NativeMemory.Alloc((nuint)(All.Length * sizeof(Slot)));
         for (int i = 0; i < All.Length; i++)
@@ -184,9 +184,9 @@ internal sealed unsafe class DecimalFunctions : IDisposable
         }
 
         if (
-            left is not { } one
-            || right is not { } other
-            || (other == 0 && operation is DecimalOperation.Divide or DecimalOperation.Remainder)
+            left is not { } first
+            || right is not { } second
+            || (second == 0 && operation is DecimalOperation.Divide or DecimalOperation.Remainder)
         )
         {
             // A function that sets no result returns NULL.
@@ -195,7 +195,7 @@ internal sealed unsafe class DecimalFunctions : IDisposable
 
         if (operation == DecimalOperation.Compare)
         {
-            _library.ResultInt64(context, decimal.Compare(one, other));
+            _library.ResultInt64(context, decimal.Compare(first, second));
             return;
         }
 
@@ -205,11 +205,11 @@ internal sealed unsafe class DecimalFunctions : IDisposable
                 context,
                 operation switch
                 {
-                    DecimalOperation.Add => one + other,
-                    DecimalOperation.Multiply => one * other,
-                    DecimalOperation.Divide => one / other,
-                    DecimalOperation.Remainder => one % other,
-                    _ => -one,
+                    DecimalOperation.Add => first + second,
+                    DecimalOperation.Multiply => first * second,
+                    DecimalOperation.Divide => first / second,
+                    DecimalOperation.Remainder => first % second,
+                    _ => -first,
                 }
             );
         }
@@ -281,7 +281,7 @@ internal sealed unsafe class DecimalFunctions : IDisposable
             text = end < 0 ? text : text[..end];
         }
 
-        if (!_prices.TryPay(StepsPerCall + (text.Length / BytesPerStep)))
+        if (!_meter.TryPay(StepsPerCall + (text.Length / BytesPerStep)))
         {
             Fail(context, "the functions on decimals would take too long");
             return false;

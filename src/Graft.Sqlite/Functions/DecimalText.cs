@@ -60,14 +60,14 @@ internal static class DecimalText
     }
 
     /// <summary>The collation's comparison. Strings that are not decimals sort last, in byte order.</summary>
-    internal static int Compare(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
+    internal static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
-        bool isOne = IsDecimal(one, out decimal first);
-        bool isOther = IsDecimal(other, out decimal second);
-        return isOne && isOther ? decimal.Compare(first, second)
-            : isOne ? -1
-            : isOther ? 1
-            : one.SequenceCompareTo(other);
+        bool isLeftDecimal = IsDecimal(left, out decimal first);
+        bool isRightDecimal = IsDecimal(right, out decimal second);
+        return isLeftDecimal && isRightDecimal ? decimal.Compare(first, second)
+            : isLeftDecimal ? -1
+            : isRightDecimal ? 1
+            : left.SequenceCompareTo(right);
     }
 
     private static bool IsDecimal(ReadOnlySpan<byte> text, out decimal value)

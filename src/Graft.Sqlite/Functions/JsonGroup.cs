@@ -2,7 +2,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// The rows collected by <c>json_group_array</c> or <c>json_group_object</c>, as JSON without the enclosing brackets.
-/// It lives in the aggregate context, which SQLite zeroes.
+/// This struct is stored in the aggregate context, which SQLite zeroes.
 /// </summary>
 internal struct JsonGroup
 {
@@ -14,7 +14,7 @@ internal struct JsonGroup
     /// </summary>
     internal bool HasNameless;
 
-    /// <summary>The placeholder for such a row.</summary>
+    /// <summary>The placeholder for a row with a NULL name.</summary>
     internal static ReadOnlySpan<byte> Nameless => "@"u8;
 
     /// <summary>Truncates a name at its first NUL, as SQLite does.</summary>

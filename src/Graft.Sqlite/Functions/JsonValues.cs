@@ -51,12 +51,12 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
 
     /// <summary>Appends a value.</summary>
     /// <returns>False after reporting an error to SQLite.</returns>
-    internal bool TryAdd(ref TextBuffer json, nint context, nint value, ReadOnlySpan<byte> before, int most)
+    internal bool TryAdd(ref TextBuffer json, nint context, nint value, ReadOnlySpan<byte> prefix, int maxLength)
     {
         int type = _library.ValueType(value);
         if (type == NullType)
         {
-            return TryAddRaw(ref json, context, "null"u8, before, most);
+            return TryAddRaw(ref json, context, "null"u8, prefix, maxLength);
         }
 
         if (type is IntegerType or RealType or TextType)
@@ -64,18 +64,18 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
             TryReadText(value, out ReadOnlySpan<byte> text);
             if (type == TextType && _library.ValueSubtype(value) != JsonSubtype)
             {
-                return TryAddQuoted(ref json, context, text, before, most);
+                return TryAddQuoted(ref json, context, text, prefix, maxLength);
             }
 
-            // Infinity has no digits, so it is left to json_quote below.
+            // Infinity has no digits and falls through to json_quote below.
             if (type != RealType || (text[^1] >= (byte)'0' && text[^1] <= (byte)'9'))
             {
-                return TryAddRaw(ref json, context, text, before, most);
+                return TryAddRaw(ref json, context, text, prefix, maxLength);
             }
         }
 
         SqliteStatement? statement = Run("SELECT json_quote(?1)", context, value, 0);
-        bool isAdded = statement is not null && TryAddRaw(ref json, context, statement.Bytes(0), before, most);
+        bool isAdded = statement is not null && TryAddRaw(ref json, context, statement.Bytes(0), prefix, maxLength);
         Release(statement);
         return isAdded;
     }
@@ -85,17 +85,17 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
         ref TextBuffer json,
         nint context,
         ReadOnlySpan<byte> raw,
-        ReadOnlySpan<byte> before,
-        int most
+        ReadOnlySpan<byte> prefix,
+        int maxLength
     )
     {
-        if (!json.TryReserve(before.Length + raw.Length, most))
+        if (!json.TryReserve(prefix.Length + raw.Length, maxLength))
         {
             _library.ResultTooBig(context);
             return false;
         }
 
-        json.Add(before);
+        json.Add(prefix);
         json.Add(raw);
         return true;
     }
@@ -105,23 +105,23 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
         ref TextBuffer json,
         nint context,
         ReadOnlySpan<byte> text,
-        ReadOnlySpan<byte> before,
-        int most
+        ReadOnlySpan<byte> prefix,
+        int maxLength
     )
     {
         const int Quotes = 2;
-        if (!json.TryReserve(before.Length + Quotes + text.Length, most))
+        if (!json.TryReserve(prefix.Length + Quotes + text.Length, maxLength))
         {
             _library.ResultTooBig(context);
             return false;
         }
 
-        json.Add(before);
+        json.Add(prefix);
         json.Add((byte)'"');
         for (int next; (next = text.IndexOfAny(Escaped)) >= 0; text = text[(next + 1)..])
         {
             json.Add(text[..next]);
-            if (!json.TryReserve(EscapedBytes + text.Length - next, most + EscapedBytes))
+            if (!json.TryReserve(EscapedBytes + text.Length - next, maxLength + EscapedBytes))
             {
                 _library.ResultTooBig(context);
                 return false;
@@ -159,10 +159,10 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
     /// <summary>Pretty-prints JSON with one value per line.</summary>
     /// <param name="context">The context of the calling SQL function.</param>
     /// <param name="values">The JSON and an optional indent.</param>
-    /// <param name="most">The maximum length of the result.</param>
+    /// <param name="maxLength">The maximum length of the result.</param>
     /// <param name="text">The result, valid until <see cref="Forget"/>.</param>
     /// <returns>False if the JSON is NULL, or after reporting an error to SQLite.</returns>
-    internal bool TryIndent(nint context, ReadOnlySpan<nint> values, int most, out ReadOnlySpan<byte> text)
+    internal bool TryIndent(nint context, ReadOnlySpan<nint> values, int maxLength, out ReadOnlySpan<byte> text)
     {
         const int DefaultIndent = 4;
         text = default;
@@ -179,7 +179,7 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
         }
 
         bool isNull = _library.ValueType(line.ValueHandle(0)) == NullType;
-        bool fits = isNull || IndentedLength(line.Bytes(0), indent, most) <= most;
+        bool fits = isNull || IndentedLength(line.Bytes(0), indent, maxLength) <= maxLength;
         Release(line);
         if (!fits)
         {
@@ -215,12 +215,12 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
     }
 
     // Each element of an array or object gets its own line, and so does the closing bracket.
-    private static long IndentedLength(ReadOnlySpan<byte> json, long indent, long most)
+    private static long IndentedLength(ReadOnlySpan<byte> json, long indent, long maxLength)
     {
         long length = json.Length;
         bool isInText = false;
         int depth = 0;
-        for (int i = 0; i < json.Length && length <= most; i++)
+        for (int i = 0; i < json.Length && length <= maxLength; i++)
         {
             byte next = i + 1 < json.Length ? json[i + 1] : (byte)0;
             switch (json[i])
@@ -252,17 +252,17 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
         return length;
     }
 
-    private static void Escape(ref TextBuffer json, byte one)
+    private static void Escape(ref TextBuffer json, byte value)
     {
-        if (one is (byte)'"' or (byte)'\\')
+        if (value is (byte)'"' or (byte)'\\')
         {
             json.Add((byte)'\\');
-            json.Add(one);
+            json.Add(value);
             return;
         }
 
         ReadOnlySpan<byte> letters = "btn\0fr"u8;
-        byte letter = one is >= 8 and <= 13 ? letters[one - 8] : (byte)0;
+        byte letter = value is >= 8 and <= 13 ? letters[value - 8] : (byte)0;
         if (letter != 0)
         {
             json.Add((byte)'\\');
@@ -271,8 +271,8 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
         }
 
         json.Add("\\u00"u8);
-        json.Add("0123456789abcdef"u8[one >> 4]);
-        json.Add("0123456789abcdef"u8[one & 15]);
+        json.Add("0123456789abcdef"u8[value >> 4]);
+        json.Add("0123456789abcdef"u8[value & 15]);
     }
 
     // Runs a built-in function and returns the statement positioned on its row; null after reporting an error to

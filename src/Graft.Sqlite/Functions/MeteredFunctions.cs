@@ -67,8 +67,8 @@ internal sealed unsafe class MeteredFunctions : IDisposable
             ),
     ];
 
-    // Functions added to SQLite since 3.35, which a user may have chosen as the library. If the library lacks one,
-    // calling it fails.
+    // Functions added to SQLite after 3.35, a version that a user may have chosen as the library. Calling a function
+    // that the library lacks fails.
     private static readonly (string Name, int Arguments, FunctionCost Cost, bool InQueries)[] Newer =
     [
         ("format", -1, FunctionCost.Format, true),
@@ -124,8 +124,8 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         .. Newer,
     ];
 
-    // A callback receives only its context, and a full-text index calls count(*) whenever it writes, on any thread. Any
-    // SQLite library can read the owner from the context.
+    // Reads the user data from a callback's context, which any SQLite library can do. The field is static because a
+    // callback receives only the context, and a full-text index calls count(*) on every write, on any thread.
     private static SqliteLibrary? _anyLibrary;
 
     private readonly DecimalFunctions? _decimals;
@@ -141,7 +141,7 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     /// <summary>Replaces the functions on a connection.</summary>
     /// <param name="connection">The connection to register them on.</param>
     /// <param name="original">
-    /// A connection with SQLite's built-in versions and the same clock. This object takes ownership of it.
+    /// A connection with SQLite's built-in versions and the same clock. This object takes ownership of the connection.
     /// </param>
     /// <param name="isQuery">Whether the connection is read-only.</param>
     /// <param name="marksSubtypes">Whether to flag the functions that distinguish JSON from other strings.</param>
@@ -193,8 +193,8 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         // Graft's own statements, such as REINDEX, can call these functions before any client statement sets a limit.
         LimitValues(FixedSettings.ValueBytesMax);
 
-        // Returns its second argument with the subtype given by the first. Bound parameters have no subtype, and JSON
-        // nested in JSON needs one to avoid being quoted.
+        // graft_typed returns its second argument with the subtype given by the first. Bound parameters have no
+        // subtype, and JSON nested in JSON needs one to avoid being quoted.
         Register(original, "graft_typed", 2, 0, SetsSubtype, &Typed);
         if (!isQuery)
         {
@@ -299,7 +299,7 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         string name,
         int arguments,
         int function,
-        int marks,
+        int subtypeFlags,
         delegate* unmanaged[Cdecl]<nint, int, nint*, void> call
     )
     {
@@ -309,7 +309,7 @@ internal sealed unsafe class MeteredFunctions : IDisposable
                 connection.Handle,
                 text,
                 arguments,
-                Utf8 | Deterministic | Innocuous | marks,
+                Utf8 | Deterministic | Innocuous | subtypeFlags,
                 (nint)(_slots + function),
                 call,
                 0,
@@ -416,7 +416,7 @@ internal sealed unsafe class MeteredFunctions : IDisposable
             return;
         }
 
-        long price = Price(kind, count, values, out bool isDeep);
+        long cost = ComputeCost(kind, count, values, out bool isDeep);
         if (isDeep)
         {
             Fail(context, ResultCode.Error, $"a path in {name} has more than {PathBytesMax} bytes");
@@ -429,13 +429,13 @@ internal sealed unsafe class MeteredFunctions : IDisposable
             return;
         }
 
-        if (!TryPay(price))
+        if (!TryPay(cost))
         {
             Fail(context, ResultCode.Error, $"{name} would take too long");
             return;
         }
 
-        string typed = PlacesTyped(library, count, values);
+        string typed = GetTypedPositions(library, count, values);
         if (!_statements.TryGetValue((function, count, typed), out SqliteStatement? statement))
         {
             int code = _original.TryPrepare(
@@ -483,22 +483,22 @@ internal sealed unsafe class MeteredFunctions : IDisposable
             }
         }
 
-        int ended = statement.Step();
-        if (ended == ResultCode.Row && kind == FunctionCost.Forbidden)
+        int code = statement.Step();
+        if (code == ResultCode.Row && kind == FunctionCost.Forbidden)
         {
             Recorded.Record(context, statement.Value(0));
         }
-        else if (ended == ResultCode.Row)
+        else if (code == ResultCode.Row)
         {
             SetResult(context, statement);
         }
-        else if (ResultCode.Primary(ended) == ResultCode.TooBig)
+        else if (ResultCode.Primary(code) == ResultCode.TooBig)
         {
             library.ResultTooBig(context);
         }
         else
         {
-            Fail(context, ended, _original.Message);
+            Fail(context, code, _original.Message);
         }
     }
 
@@ -524,7 +524,7 @@ internal sealed unsafe class MeteredFunctions : IDisposable
     }
 
     // Returns the positions of the arguments that have a subtype, such as JSON, encoded as one character each.
-    private static string PlacesTyped(SqliteLibrary library, int count, nint* values)
+    private static string GetTypedPositions(SqliteLibrary library, int count, nint* values)
     {
         List<char>? typed = null;
         for (int i = 0; i < count; i++)
@@ -538,8 +538,8 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         return typed is null ? "" : string.Concat(typed);
     }
 
-    // A string or blob result may still point into the statement's parameters, so force a copy regardless of how SQLite
-    // has flagged it.
+    // A string or blob result may still point into the statement's parameters, so force a copy regardless of the
+    // value's flags.
     private void SetResult(nint context, SqliteStatement statement)
     {
         SqliteLibrary library = _original.Library;
@@ -552,9 +552,9 @@ internal sealed unsafe class MeteredFunctions : IDisposable
 
         byte nothing = 0;
         ReadOnlySpan<byte> bytes = statement.Bytes(0);
-        fixed (byte* some = bytes)
+        fixed (byte* pinned = bytes)
         {
-            byte* start = bytes.IsEmpty ? &nothing : some;
+            byte* start = bytes.IsEmpty ? &nothing : pinned;
             (library.ValueType(value) == Text ? library.ResultText : library.ResultBlob)(
                 context,
                 start,
@@ -584,7 +584,7 @@ internal sealed unsafe class MeteredFunctions : IDisposable
         return $"SELECT {name}({string.Join(',', arguments)}) AS result";
     }
 
-    private long Price(FunctionCost kind, int count, nint* values, out bool isDeep)
+    private long ComputeCost(FunctionCost kind, int count, nint* values, out bool isDeep)
     {
         isDeep = false;
         long first = count == 0 ? 0 : Length(values[0]);

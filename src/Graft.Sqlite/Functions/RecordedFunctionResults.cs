@@ -42,10 +42,12 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
     }
 
     /// <summary>Begins a call.</summary>
-    /// <param name="told">The output of <see cref="Take"/> from the first run; null if this is the first run.</param>
-    internal void BeginCall(ReadOnlyMemory<byte>? told)
+    /// <param name="recorded">
+    /// The output of <see cref="Take"/> from the first run; null if this is the first run.
+    /// </param>
+    internal void BeginCall(ReadOnlyMemory<byte>? recorded)
     {
-        _recorded = told;
+        _recorded = recorded;
         _written.Length = 0;
         if (_hasAny)
         {
@@ -74,7 +76,7 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
     }
 
     /// <summary>Adds a function call and its arguments to the hash.</summary>
-    /// <returns>Its cost in steps.</returns>
+    /// <returns>The cost of the call in steps.</returns>
     internal long HashCall(int function, int count, nint* values)
     {
         _hasAny = true;
@@ -116,14 +118,14 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
     /// <returns>False if the result must be computed and recorded.</returns>
     internal bool TryReplay(nint context)
     {
-        if (_recorded is not { } told)
+        if (_recorded is not { } recorded)
         {
             return false;
         }
 
         try
         {
-            var reader = new SqlByteReader(told);
+            var reader = new SqlByteReader(recorded);
             SqlValue value = reader.ReadValue(isParameter: false);
             _recorded = reader.Rest;
             SetResult(context, value);

@@ -2,12 +2,13 @@ namespace Graft.Sqlite;
 
 /// <summary>Estimates the memory that .NET's backtracking engine needs for a pattern.</summary>
 /// <remarks>
-/// The engine saves state for every iteration of a group, also for the required iterations that match nothing. The
-/// time limit doesn't bound that, because the engine doesn't check it while it advances without backtracking.
+/// The engine saves state for every iteration of a group, including required iterations that match nothing. The match
+/// timeout doesn't bound this memory, because the engine doesn't check the timeout while advancing without
+/// backtracking.
 /// </remarks>
 internal static class RegexMemory
 {
-    // Each byte of a repeated group saves at most a few integers, so this is some hundreds of megabytes.
+    // Each byte of a repeated group saves at most a few integers, so this limit amounts to a few hundred megabytes.
     private const long SavedStatesMax = 1 << 24;
 
     /// <summary>The longest input, in characters, for which the memory is bounded; −1 if there is none.</summary>
@@ -28,7 +29,8 @@ internal static class RegexMemory
         return repeatsGroup ? (SavedStatesMax / states) - 1 : long.MaxValue;
     }
 
-    // A loop over one character saves one state, however often it runs. When in doubt, the answer is no.
+    // A loop over a single character saves only one state, regardless of the iteration count. Returns false when in
+    // doubt.
     private static bool EndsWithOneCharacter(ReadOnlySpan<byte> before) =>
         before[^1] is (byte)']' or (byte)'.'
         || (char.IsAsciiLetter((char)before[^1]) && (before[^2] != '\\' || "dDsSwW"u8.Contains(before[^1])));

@@ -10,8 +10,9 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Implements <c>regexp(pattern, input)</c>, which <c>input REGEXP pattern</c> calls, with .NET regular expressions as
-/// in EF Core's SQLite provider. It is available in queries. In a write it is an error, because nodes may run different
-/// .NET releases and a match has a timeout. For interactive transactions, see <see cref="RecordedFunctionResults"/>.
+/// in EF Core's SQLite provider. The function is available in queries. Calling it in a write is an error, because nodes
+/// may run different .NET releases and a match has a timeout. For interactive transactions, see
+/// <see cref="RecordedFunctionResults"/>.
 /// </summary>
 internal sealed unsafe class RegexpFunction : IDisposable
 {
@@ -20,13 +21,13 @@ internal sealed unsafe class RegexpFunction : IDisposable
     private const int DirectOnly = 0x80000;
     private const int Null = 5;
 
-    // This function's id. It is negative so that it cannot collide with the index of a metered function.
+    // This function's ID. A negative value cannot collide with the index of a metered function.
     private const int Number = -1;
 
     // For some patterns, .NET stores several integers per input character.
     private const int InputBytesMax = 4 << 20;
 
-    // Nothing else can interrupt a match.
+    // This timeout is the only way to interrupt a match.
     private static readonly TimeSpan MatchTimeMax = TimeSpan.FromSeconds(1);
 
     private readonly SqliteLibrary _library;
@@ -39,7 +40,7 @@ internal sealed unsafe class RegexpFunction : IDisposable
     private long _longestInput;
 
     /// <summary>Registers the function on a connection.</summary>
-    /// <param name="connection">The connection to register it on.</param>
+    /// <param name="connection">The connection to register the function on.</param>
     /// <param name="isQuery">Whether the connection is read-only.</param>
     /// <param name="functions">The connection's metered functions.</param>
     internal RegexpFunction(SqliteConnection connection, bool isQuery, MeteredFunctions functions)
@@ -80,20 +81,20 @@ internal sealed unsafe class RegexpFunction : IDisposable
     {
         try
         {
-            var me = (RegexpFunction)GCHandle.FromIntPtr(MeteredFunctions.UserDataOf(context)).Target!;
-            string refusal = me._functions.Recorded.AreSupported ? Refusals.RegexpInWrite : Refusals.Regexp;
-            if (!me._isQuery && !me._functions.MayCompute(context, Number, count, values, refusal))
+            var function = (RegexpFunction)GCHandle.FromIntPtr(MeteredFunctions.UserDataOf(context)).Target!;
+            string refusal = function._functions.Recorded.AreSupported ? Refusals.RegexpInWrite : Refusals.Regexp;
+            if (!function._isQuery && !function._functions.MayCompute(context, Number, count, values, refusal))
             {
                 return;
             }
 
-            if (me._library.ValueType(values[0]) == Null || me._library.ValueType(values[1]) == Null)
+            if (function._library.ValueType(values[0]) == Null || function._library.ValueType(values[1]) == Null)
             {
-                me.SetResult(context, SqlValue.Null);
+                function.SetResult(context, SqlValue.Null);
             }
             else
             {
-                me.Match(context, me.TextOf(values[0]), me.TextOf(values[1]));
+                function.Match(context, function.TextOf(values[0]), function.TextOf(values[1]));
             }
         }
         catch (Exception exception)
@@ -127,9 +128,9 @@ internal sealed unsafe class RegexpFunction : IDisposable
         {
             Fail(context, $"regexp took longer than {MatchTimeMax.TotalSeconds} s for one text; use a simpler pattern");
         }
-        catch (RegexParseException invalid)
+        catch (RegexParseException exception)
         {
-            Fail(context, invalid.Message);
+            Fail(context, exception.Message);
         }
         catch (NotSupportedException)
         {
@@ -137,8 +138,9 @@ internal sealed unsafe class RegexpFunction : IDisposable
         }
         catch (Exception failed)
         {
-            // The engine has bugs that throw for valid patterns, and may leave its cached runner in any state. The
-            // error is safe to report: only one node evaluates a match, and the others read its result from the log.
+            // The regex engine has bugs that throw for valid patterns, and may leave its cached runner in any state.
+            // The error is safe to report: only one node evaluates a match, and the others read the result from the
+            // log.
             _expression = null;
             Fail(context, $"regexp can't evaluate this pattern ({failed.GetType().Name}); use a simpler pattern");
         }
@@ -157,7 +159,8 @@ internal sealed unsafe class RegexpFunction : IDisposable
             (_pattern, _longestInput, _nonBacktracking) = (pattern.ToArray(), RegexMemory.LongestInput(pattern), null);
         }
 
-        // The other engine has the same matches and bounded memory, but rejects lookarounds and backreferences.
+        // The non-backtracking engine finds the same matches with bounded memory, but rejects lookarounds and
+        // backreferences.
         const RegexOptions Bounded = RegexOptions.CultureInvariant | RegexOptions.NonBacktracking;
         return inputLength <= _longestInput
             ? _expression

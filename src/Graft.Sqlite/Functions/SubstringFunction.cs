@@ -10,7 +10,7 @@ namespace Graft.Sqlite;
 /// value limit.
 /// </summary>
 /// <remarks>
-/// SQLite uses SQLITE_LIMIT_LENGTH as the omitted length, and counts it from the start position even if that lies
+/// SQLite uses SQLITE_LIMIT_LENGTH as the omitted length, and counts from the start position even if that position lies
 /// before the string (substrFunc in func.c). Writes run with a low limit that varies. So text would be lost, and an
 /// index entry written under one limit would not be found under another. These versions always use the default limit.
 /// No exception escapes a callback.
@@ -26,7 +26,7 @@ internal static unsafe class SubstringFunction
     private const int Blob = 4;
     private const int Null = 5;
 
-    // A callback receives only its context. Any SQLite library can read the user data from it.
+    // A callback receives only its context, from which any SQLite library can read the user data.
     private static SqliteLibrary? _anyLibrary;
 
     /// <summary>Replaces both functions on a connection.</summary>
@@ -119,8 +119,7 @@ internal static unsafe class SubstringFunction
         return at;
     }
 
-    // Like SQLITE_SKIP_UTF8 in sqliteInt.h: all continuation bytes after a lead byte belong to it, however many there
-    // are.
+    // Like SQLITE_SKIP_UTF8 in sqliteInt.h: a character consists of a lead byte and any number of continuation bytes.
     private static int Next(ReadOnlySpan<byte> text, int at)
     {
         if (text[at++] >= 0xC0)

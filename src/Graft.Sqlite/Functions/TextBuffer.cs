@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A size-limited buffer in which a function builds a string. It uses unmanaged memory because it is stored in SQLite's
-/// aggregate context. The all-zero value is an empty buffer.
+/// A size-limited buffer in which a function builds a string. The buffer uses unmanaged memory because it is stored in
+/// SQLite's aggregate context. The all-zero value is an empty buffer.
 /// </summary>
 internal unsafe struct TextBuffer
 {
@@ -22,27 +22,27 @@ internal unsafe struct TextBuffer
     /// <summary>The contents, valid until the next change.</summary>
     internal readonly Span<byte> Text => new(_start + _from, Length);
 
-    /// <summary>Makes room for more.</summary>
-    /// <param name="count">How many bytes are written at the most.</param>
-    /// <param name="most">How long the text may get.</param>
-    /// <returns>False if the buffer would have to grow for a text that is longer.</returns>
-    /// <exception cref="OutOfMemoryException">The system has no more.</exception>
-    internal bool TryReserve(long count, int most)
+    /// <summary>Reserves capacity for more bytes.</summary>
+    /// <param name="count">The maximum number of bytes that will be appended.</param>
+    /// <param name="maxLength">The maximum length of the text.</param>
+    /// <returns>False if the buffer would have to grow and the text would exceed the maximum length.</returns>
+    /// <exception cref="OutOfMemoryException">The memory could not be allocated.</exception>
+    internal bool TryReserve(long count, int maxLength)
     {
         // Two brackets, plus a terminating NUL that is unused here but that SQLite's own string has.
-        const int Around = 3;
-        if (count <= _capacity - _end - Around)
+        const int Overhead = 3;
+        if (count <= _capacity - _end - Overhead)
         {
             return true;
         }
 
-        if (Length + count > most)
+        if (Length + count > maxLength)
         {
             return false;
         }
 
         int length = Length;
-        if (_from > 1 && Length + count <= (_capacity - Around) / 2)
+        if (_from > 1 && Length + count <= (_capacity - Overhead) / 2)
         {
             Text.CopyTo(new Span<byte>(_start + 1, Length));
         }
@@ -51,12 +51,12 @@ internal unsafe struct TextBuffer
             // Allocate twice the needed size. Otherwise a text that grows one byte at a time would be copied for every
             // byte.
             long needed = length + count;
-            int room = (int)Math.Max(Smallest, Math.Max(needed, Math.Min(2 * needed, most)) + Around);
-            byte* grown = (byte*)NativeMemory.Alloc((nuint)room);
+            int capacity = (int)Math.Max(Smallest, Math.Max(needed, Math.Min(2 * needed, maxLength)) + Overhead);
+            byte* grown = (byte*)NativeMemory.Alloc((nuint)capacity);
             Text.CopyTo(new Span<byte>(grown + 1, Length));
             NativeMemory.Free(_start);
             _start = grown;
-            _capacity = room;
+            _capacity = capacity;
         }
 
         (_from, _end) = (1, 1 + length);
@@ -71,7 +71,7 @@ internal unsafe struct TextBuffer
     }
 
     /// <summary>Appends a byte. The capacity must already be reserved.</summary>
-    internal void Add(byte one) => _start[_end++] = one;
+    internal void Add(byte value) => _start[_end++] = value;
 
     /// <summary>Returns the text enclosed in the given brackets, valid until the next change.</summary>
     internal readonly ReadOnlySpan<byte> Between(byte opening, byte closing)
@@ -83,10 +83,10 @@ internal unsafe struct TextBuffer
     /// <summary>Removes bytes from the start.</summary>
     internal void Skip(int count) => _from += count;
 
-    /// <summary>Empties the buffer and gives it exactly this capacity.</summary>
+    /// <summary>Empties the buffer and sets the capacity to exactly this value.</summary>
     /// <remarks>
     /// <see cref="TryReserve"/> checks the limit only when the buffer has to grow. A reused buffer must therefore
-    /// always start with the same capacity, or the result would depend on its earlier contents.
+    /// always start with the same capacity, or the result would depend on earlier calls.
     /// </remarks>
     /// <exception cref="OutOfMemoryException">The memory could not be allocated.</exception>
     internal void Reset(int capacity)

@@ -6,10 +6,10 @@ namespace Graft.Sqlite;
 /// </summary>
 internal static class UnmeteredCallDetector
 {
-    /// <summary>Returns the reason an SQL text cannot be run; null if it can.</summary>
+    /// <summary>Returns the reason for rejecting an SQL text; null if the text can be run.</summary>
     /// <param name="sql">One or more statements.</param>
     /// <param name="rules">
-    /// The active rule set. If its argument limit is no higher, SQLite rejects such calls itself.
+    /// The active rule set. If its argument limit doesn't exceed the metered count, SQLite rejects such calls itself.
     /// </param>
     /// <param name="isExact">As for <see cref="SqlTokens"/>.</param>
     internal static string? WhyNot(ReadOnlySpan<byte> sql, SqlRules rules, bool isExact)

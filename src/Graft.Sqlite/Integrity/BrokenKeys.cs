@@ -29,14 +29,14 @@ internal static class BrokenKeys
                     parents[parent] = parents.GetValueOrDefault(parent) + 1;
                 }
             }
-            catch (SqliteException unclear) when (ResultCode.Primary(unclear.Code) == ResultCode.Error)
+            catch (SqliteException exception) when (ResultCode.Primary(exception.Code) == ResultCode.Error)
             {
                 // The foreign key references columns that are not unique.
-                found.Add($"the foreign keys of {table} can't be checked: {unclear.Message}");
+                found.Add($"the foreign keys of {table} can't be checked: {exception.Message}");
             }
 
             found.AddRange(
-                parents.Select(each => $"rows of {table} that refer to missing rows of {each.Key}: {each.Value}")
+                parents.Select(pair => $"rows in {table} that reference missing rows in {pair.Key}: {pair.Value}")
             );
         }
 

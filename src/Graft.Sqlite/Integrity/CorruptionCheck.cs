@@ -12,9 +12,9 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     // client that could make SQLite report corruption in an intact file could otherwise trigger the check repeatedly.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(10);
 
-    // A query got a corruption error. The writer checks the file on its next call.
+    // Set when a query gets a corruption error. The writer then checks the file on the next call to Find.
     private volatile bool _isSuspect;
-    private volatile string? _damage;
+    private volatile string? _corruption;
     private long? _verifiedAt;
 
     // The statements that rebuild the inconsistent indexes found by the last check.
@@ -31,11 +31,11 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
         && !IsNotUnderstood(failed);
 
     /// <summary>Whether the error means that this SQLite version cannot parse the file's schema.</summary>
-    internal static bool IsNotUnderstood(SqliteException unread) =>
-        unread.Message.StartsWith("malformed database schema", StringComparison.Ordinal);
+    internal static bool IsNotUnderstood(SqliteException exception) =>
+        exception.Message.StartsWith("malformed database schema", StringComparison.Ordinal);
 
     /// <summary>Resets the state when a different file becomes current.</summary>
-    internal void Forget() => (_damage, _isSuspect, _repair, _verifiedAt) = (null, false, null, null);
+    internal void Forget() => (_corruption, _isSuspect, _repair, _verifiedAt) = (null, false, null, null);
 
     /// <summary>
     /// Whether the last check found indexes that are inconsistent with their tables, and no other problem.
@@ -56,8 +56,8 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
 
     /// <summary>Checks the whole file.</summary>
     /// <remarks>
-    /// A corruption error alone is no reason to discard the file, because a bug in SQLite would look the same and occur
-    /// on every node. Neither is an index that is inconsistent with its table, which all nodes may have loaded.
+    /// A corruption error alone doesn't justify discarding the file, because a bug in SQLite would look the same and
+    /// occur on every node. Neither does an index that is inconsistent with its table, which all nodes may have loaded.
     /// </remarks>
     /// <returns>A description of the corruption; null if none was found.</returns>
     internal string? Check()
@@ -71,33 +71,35 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
             found = faults.Find(static fault => !IndexRepair.IsOfIndex(fault));
             repair = [.. IndexRepair.StatementsFor(faults)];
         }
-        catch (SqliteException unread)
+        catch (SqliteException exception)
         {
             // A file that stays unreadable has to be replaced, like a corrupt one.
-            found = IsCorruption(unread) || unread.Code == ResultCode.InputOutputRead ? unread.Message : null;
-            IsInconclusive = found is null && ErrorClass.IsNodeLocal(unread.Code);
+            found = IsCorruption(exception) || exception.Code == ResultCode.InputOutputRead ? exception.Message : null;
+            IsInconclusive = found is null && ErrorClass.IsNodeLocal(exception.Code);
         }
 
-        _damage = found?.ReplaceLineEndings(" ");
+        _corruption = found?.ReplaceLineEndings(" ");
         HasBadIndexes = found is null && repair.Length > 0;
         Volatile.Write(ref _repair, HasBadIndexes ? repair : null);
         _verifiedAt = found is null && !IsInconclusive ? time.GetTimestamp() : null;
-        return _damage;
+        return _corruption;
     }
 
-    /// <summary>Returns the known corruption, if any. Checks the file first if an error has made it suspect.</summary>
+    /// <summary>
+    /// Returns the known corruption, if any. Checks the file first if an error has suggested corruption.
+    /// </summary>
     internal string? Find()
     {
         if (_isSuspect)
         {
             _isSuspect = false;
-            if (_verifiedAt is not { } soundAt || time.GetElapsedTime(soundAt) > RecheckInterval)
+            if (_verifiedAt is not { } verifiedAt || time.GetElapsedTime(verifiedAt) > RecheckInterval)
             {
                 Check();
             }
         }
 
-        return _damage;
+        return _corruption;
     }
 
     // Retries once, so that a transient I/O error is not mistaken for a property of the file.

@@ -6,10 +6,10 @@ namespace Graft.Sqlite;
 /// Finds and rebuilds indexes that are inconsistent with their tables (docs/internals/sqlite.md, J7).
 /// </summary>
 /// <remarks>
-/// Such a file is not corrupt. An application may have built the index with its own collation or function that has the
-/// name of a built-in one, or may have edited the schema. SQLite notices when it deletes a row that has no index entry
-/// (<c>SQLITE_CORRUPT_INDEX</c>, OP_IdxDelete in vdbe.c), or when an entry has no row (<c>SQLITE_CORRUPT</c>,
-/// sqlite3VdbeFinishMoveto in vdbeaux.c).
+/// A file with such indexes is not corrupt. An application may have built the index with a custom collation or function
+/// that has the name of a built-in one, or may have edited the schema. SQLite detects the mismatch when deleting a row
+/// that has no index entry (<c>SQLITE_CORRUPT_INDEX</c>, OP_IdxDelete in vdbe.c), or when an entry has no row
+/// (<c>SQLITE_CORRUPT</c>, sqlite3VdbeFinishMoveto in vdbeaux.c).
 /// </remarks>
 internal static class IndexRepair
 {
@@ -17,8 +17,8 @@ internal static class IndexRepair
     private const string InTable = "row not in PRIMARY KEY order for ";
     private const string Imprecise = " stores an imprecise floating-point value for row ";
 
-    // Primary keys come first: in a WITHOUT ROWID table that index is the table itself, and the other indexes refer to
-    // it.
+    // Primary keys come first: in a WITHOUT ROWID table, the primary key index is the table itself, on which the other
+    // indexes depend.
     private const string Indexes = """
         SELECT i.name, m.name FROM sqlite_master AS m, pragma_index_list(m.name) AS i
         WHERE m.type='table' AND m.name NOT LIKE '\_graft\_%' ESCAPE '\'
@@ -45,7 +45,7 @@ internal static class IndexRepair
             )
         );
 
-    /// <summary>Returns the statements that rebuild the indexes named in such lines.</summary>
+    /// <summary>Returns the statements that rebuild the indexes named in <c>integrity_check</c> output.</summary>
     internal static IEnumerable<string> StatementsFor(IEnumerable<string> faults) =>
         faults
             .Where(IsOfIndex)
@@ -55,11 +55,11 @@ internal static class IndexRepair
             .Select(static name => $"REINDEX main.{TableShape.Quoted(name)}");
 
     /// <summary>Rebuilds all user indexes. Any that cannot be rebuilt are left unchanged.</summary>
-    /// <returns>The reason the first of those failed; null if all were rebuilt.</returns>
+    /// <returns>The reason for the first failure; null if all indexes were rebuilt.</returns>
     /// <exception cref="SqliteException">A table could not be read, or an index could not be written.</exception>
     internal static string? Rebuild(SqliteConnection connection)
     {
-        string? why = null;
+        string? reason = null;
         foreach ((string index, string table) in ReadIndexes(connection))
         {
             try
@@ -67,26 +67,28 @@ internal static class IndexRepair
                 using SqliteStatement build = RawText.Prepare(connection, Reindex(index));
                 build.Run();
             }
-            catch (SqliteException unbuilt) when (ErrorClass.IsResult(unbuilt.Code, fileFailed: false))
+            catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, fileFailed: false))
             {
-                why ??=
-                    $"{NameOf(index, table)} doesn't fit its table, and can't be built anew: {unbuilt.Message}. "
+                reason ??=
+                    $"{NameOf(index, table)} doesn't fit its table, and can't be built anew: {exception.Message}. "
                     + "The program that made it compares or computes otherwise than SQLite does; change the rows that "
                     + $"are alike, or {Remedy(index)}";
             }
         }
 
-        return why;
+        return reason;
     }
 
-    /// <summary>Checks an imported database in full, including its indexes against their tables.</summary>
+    /// <summary>
+    /// Runs a full check of an imported database, which includes comparing indexes with their tables.
+    /// </summary>
     /// <param name="loaded">The database.</param>
     /// <param name="builds">
     /// Whether to rebuild inconsistent indexes. If false, they cause the database to be rejected.
     /// </param>
     /// <param name="hasBuilt">Whether indexes were rebuilt.</param>
     /// <returns>
-    /// The reason for rejecting the database, which depends only on its bytes; null if it is accepted.
+    /// The reason for rejecting the database, which depends only on the file's bytes; null if the database is accepted.
     /// </returns>
     /// <exception cref="SqliteException">The database could not be read.</exception>
     internal static string? FindReason(SqliteConnection loaded, bool builds, out bool hasBuilt)
@@ -115,7 +117,7 @@ internal static class IndexRepair
 
         hasBuilt = true;
         loaded.Execute("PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF");
-        RebuildTexts(loaded, faults);
+        RebuildFullTextIndexes(loaded, faults);
         return Rebuild(loaded)
             ?? (
                 IntegrityCheck.Verdict(loaded, "integrity_check", isStrict: true) is { } left
@@ -125,7 +127,7 @@ internal static class IndexRepair
     }
 
     // Rebuilds the faulty full-text indexes that store their own content.
-    private static void RebuildTexts(SqliteConnection loaded, List<string> faults)
+    private static void RebuildFullTextIndexes(SqliteConnection loaded, List<string> faults)
     {
         foreach (DumpedTable table in DumpedTable.ReadAll(loaded))
         {
@@ -144,7 +146,7 @@ internal static class IndexRepair
                     );
                     build.Run();
                 }
-                catch (SqliteException unbuilt) when (ErrorClass.IsResult(unbuilt.Code, fileFailed: false))
+                catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, fileFailed: false))
                 {
                     // The next integrity check reports the problem.
                 }
@@ -152,7 +154,10 @@ internal static class IndexRepair
         }
     }
 
-    /// <summary>Finds anything that the schema needs for writes and that is not available here.</summary>
+    /// <summary>
+    /// Finds anything that writes to this schema need but that is missing, such as a collation, a function or a valid
+    /// <c>sqlite_sequence</c> table.
+    /// </summary>
     /// <returns>A description; null if nothing is missing.</returns>
     internal static string? FindLacking(SqliteConnection loaded)
     {
@@ -172,7 +177,7 @@ internal static class IndexRepair
         }
 
         // Check that sqlite_sequence has the form that SQLite expects (autoIncBegin in insert.c).
-        bool isSound =
+        bool isValid =
             loaded.Scalar($"SELECT count(*) {Sequences}") == "0"
                 ? loaded.Scalar("SELECT 1 FROM sqlite_master WHERE type='table' AND sql LIKE '%AUTOINCREMENT%'") is null
                     || !LacksSequence(loaded)
@@ -181,7 +186,7 @@ internal static class IndexRepair
                 ) == "1"
                     && loaded.Scalar("SELECT count(*) FROM pragma_table_xinfo('sqlite_sequence')") == "2"
                     && TableShape.RowIdOf(loaded, "sqlite_sequence") is not null;
-        return isSound
+        return isValid
             ? null
             : "the table sqlite_sequence isn't as SQLite makes it, with the columns name and seq, and no row could be "
                 + "inserted into a table with AUTOINCREMENT; sqlite3 puts it right: PRAGMA writable_schema=ON; UPDATE "

@@ -10,7 +10,8 @@ internal static class IntegrityCheck
     /// Constraint violations do not count as corruption, because before SQLite 3.37 <c>ADD COLUMN</c> could introduce
     /// them. <c>CHECK</c> constraints are not evaluated at all, because they may be random and nodes would then
     /// disagree. A full-text index that does not match its content is not corruption either, although newer SQLite
-    /// versions report it: any user can cause that by changing the <c>content=…</c> table without updating the index.
+    /// versions report the mismatch: any user can cause one by changing the <c>content=…</c> table without updating the
+    /// index.
     /// </remarks>
     /// <param name="connection">The database.</param>
     /// <param name="check">The pragma to run. The quick check does not compare indexes with their tables.</param>
@@ -20,7 +21,7 @@ internal static class IntegrityCheck
     /// </param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
     internal static string? Verdict(SqliteConnection connection, string check = "quick_check", bool isStrict = false) =>
-        FaultsOf(connection, check, isStrict, most: 1).FirstOrDefault();
+        FaultsOf(connection, check, isStrict, maxFaults: 1).FirstOrDefault();
 
     /// <summary>
     /// Returns the first problem that SQL rules 1 and 2 find in a loaded database. This behavior must not change.
@@ -33,13 +34,13 @@ internal static class IntegrityCheck
     /// The check could not be run, or a column's expression failed for a row.
     /// </exception>
     internal static string? EarlierVerdict(SqliteConnection connection, bool opensAll) =>
-        FaultsOfTables(connection, "quick_check", isStrict: false, opensAll, computesAll: true, most: 1)
+        FaultsOfTables(connection, "quick_check", isStrict: false, opensAll, computesAll: true, maxFaults: 1)
             .FirstOrDefault();
 
     /// <summary>Returns as many problems as SQLite reports in one run, including those in indexes.</summary>
     /// <inheritdoc cref="Verdict" path="/exception"/>
     internal static List<string> Faults(SqliteConnection connection, bool isStrict = false) =>
-        FaultsOf(connection, "integrity_check", isStrict, most: int.MaxValue);
+        FaultsOf(connection, "integrity_check", isStrict, maxFaults: int.MaxValue);
 
     /// <summary>Whether a line of output concerns a full-text index.</summary>
     /// <remarks>
@@ -55,10 +56,17 @@ internal static class IntegrityCheck
         $"{fault}:".Contains($" table main.{RawText.Readable(table.Name)}:", StringComparison.Ordinal)
         || fault.EndsWith($" table \"{RawText.Readable(table.Name)}\"", StringComparison.Ordinal);
 
-    private static List<string> FaultsOf(SqliteConnection connection, string check, bool isStrict, int most)
+    private static List<string> FaultsOf(SqliteConnection connection, string check, bool isStrict, int maxFaults)
     {
-        List<string> faults = FaultsOfTables(connection, check, isStrict, opensAll: false, computesAll: false, most);
-        if (isStrict && faults.Count < most && PageCheck.FindMissed(connection) is { } missed)
+        List<string> faults = FaultsOfTables(
+            connection,
+            check,
+            isStrict,
+            opensAll: false,
+            computesAll: false,
+            maxFaults
+        );
+        if (isStrict && faults.Count < maxFaults && PageCheck.FindMissed(connection) is { } missed)
         {
             faults.Add(missed);
         }
@@ -72,30 +80,31 @@ internal static class IntegrityCheck
         bool isStrict,
         bool opensAll,
         bool computesAll,
-        int most
+        int maxFaults
     )
     {
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
-            return Read(connection, check, isStrict, most);
+            return Read(connection, check, isStrict, maxFaults);
         }
-        catch (SqliteException unopened) when (!opensAll && ResultCode.Primary(unopened.Code) == ResultCode.Error)
+        catch (SqliteException exception) when (!opensAll && ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
             // Since SQLite 3.44 the pragma opens all virtual tables, and an FTS4 index cannot be opened if the table
-            // that defines its columns was dropped. So check the other tables one at a time. Skip names that start with
-            // a digit, which could be parsed as the error limit.
+            // that defines the index's columns was dropped. So check the other tables one at a time. Skip names that
+            // start with a digit, which could be parsed as the error limit.
             return
             [
                 .. TableShape
                     .Column(
                         connection,
-                        "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB '[0-9]*' UNION ALL SELECT 'sqlite_master'"
+                        "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB "
+                            + "'[0-9]*' UNION ALL SELECT 'sqlite_master'"
                     )
                     .SelectMany(table =>
-                        ReadTable(connection, $"{check}({TableShape.Quoted(table)})", isStrict, computesAll, most)
+                        ReadTable(connection, $"{check}({TableShape.Quoted(table)})", isStrict, computesAll, maxFaults)
                     )
-                    .Take(most),
+                    .Take(maxFaults),
             ];
         }
         finally
@@ -111,12 +120,12 @@ internal static class IntegrityCheck
         string check,
         bool isStrict,
         bool computesAll,
-        int most
+        int maxFaults
     )
     {
         try
         {
-            return Read(connection, check, isStrict, most);
+            return Read(connection, check, isStrict, maxFaults);
         }
         catch (SqliteException failed) when (!computesAll && ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
@@ -124,14 +133,14 @@ internal static class IntegrityCheck
         }
     }
 
-    private static List<string> Read(SqliteConnection connection, string check, bool isStrict, int most)
+    private static List<string> Read(SqliteConnection connection, string check, bool isStrict, int maxFaults)
     {
         var faults = new List<string>();
         var reads = ReadErrorWatch.Start();
         try
         {
             using SqliteStatement lines = connection.Prepare($"PRAGMA {check}");
-            while (faults.Count < most && lines.StepOrThrow())
+            while (faults.Count < maxFaults && lines.StepOrThrow())
             {
                 string line = Encoding.UTF8.GetString(lines.Bytes(0));
                 if (
@@ -146,10 +155,10 @@ internal static class IntegrityCheck
         }
         catch (SqliteException) when (reads.HasFailed)
         {
-            // Whatever SQLite calls it, it is reported as a read error below.
+            // A read has failed. That is reported as a read error below, regardless of SQLite's error code.
         }
 
-        // A page that could not be read says nothing about the contents of the file.
+        // A failed read is not evidence that the file is corrupt.
         reads.ThrowIfFailed();
         return faults;
     }

@@ -2,25 +2,26 @@ namespace Graft.Sqlite;
 
 /// <summary>Checks a database's free list, and that every page is accounted for.</summary>
 /// <remarks>
-/// SQLite's own check skips this if the first table in its in-memory schema is a view or a virtual table: it takes that
-/// table's root page of 0 to mean that only one table is being checked (sqlite3BtreeIntegrityCheck in btree.c). So the
-/// check is repeated without those tables, in a transaction that is rolled back.
+/// SQLite's own check skips these steps if the first table in the in-memory schema is a view or a virtual table. Such a
+/// table has root page 0, which SQLite interprets as a request to check only one table (sqlite3BtreeIntegrityCheck in
+/// btree.c). So the check is repeated without those tables, in a transaction that is rolled back.
 /// </remarks>
 internal static class PageCheck
 {
     private const string Check = "quick_check";
 
     /// <summary>Returns a problem that SQLite's full check missed on this connection; null if there is none.</summary>
-    /// <param name="connection">The database, with no open transaction. Its file is not modified.</param>
+    /// <param name="connection">The database, with no open transaction. The file is not modified.</param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
     internal static string? FindMissed(SqliteConnection connection) =>
-        IsWhole(connection)
+        ChecksAllPages(connection)
             ? null
-            // Check the free list alone first: if it is corrupt, the transaction may fail with a less specific error.
+            // Check the free list alone first: a corrupt free list may make the transaction fail with a less specific
+            // error.
             : IntegrityCheck.Verdict(connection, $"{Check}(sqlite_master)")
                 ?? connection.WithSecond(second => FindWithoutViews(connection, second));
 
-    private static bool IsWhole(SqliteConnection connection)
+    private static bool ChecksAllPages(SqliteConnection connection)
     {
         try
         {
@@ -36,7 +37,7 @@ internal static class PageCheck
 
             return false;
         }
-        catch (SqliteException unopened) when (ResultCode.Primary(unopened.Code) == ResultCode.Error)
+        catch (SqliteException exception) when (ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
             // A virtual table cannot be opened, so the tables were checked one at a time.
             return false;
@@ -56,9 +57,10 @@ internal static class PageCheck
 
             second.Execute("BEGIN IMMEDIATE");
         }
-        catch (SqliteException kept) when (ResultCode.Primary(kept.Code) is ResultCode.ReadOnly or ResultCode.Busy)
+        catch (SqliteException exception)
+            when (ResultCode.Primary(exception.Code) is ResultCode.ReadOnly or ResultCode.Busy)
         {
-            // The file is read-only or another program is writing to it, so check a copy.
+            // The file is read-only or locked by another program, so check a copy.
             using SqliteConnection copy = first.OpenTemporary();
             DatabaseCopy.Copy(first, copy, CancellationToken.None);
             copy.Execute("BEGIN");

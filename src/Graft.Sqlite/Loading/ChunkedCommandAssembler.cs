@@ -11,15 +11,15 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     private const string SettingPrefix = "parts ";
     private const long LifetimeSeconds = 600;
 
-    // Parts are stored in the upload table at negative offsets: minus the command's log index times this, plus the part
+    // Parts are stored in the upload table at negative offsets: -(log index of the command * PartsPerCommand) + part
     // number.
     private const long PartsPerCommand = 1 << 16;
-    private const string OfPlace = "FROM _graft_load WHERE offset BETWEEN ?1 AND ?2";
-    private const string Gone =
+    private const string PartsOfCommand = "FROM _graft_load WHERE offset BETWEEN ?1 AND ?2";
+    private const string PartsMissingError =
         "the parts of this request aren't there any more: it took too long, or other data were loaded; send it again";
 
     /// <summary>Registers a command that will arrive in parts.</summary>
-    /// <returns>The reason for rejecting it; null if it is accepted.</returns>
+    /// <returns>The reason for rejecting the command; null if it is accepted.</returns>
     internal string? Begin(int size, string? user, in AppliedAt at)
     {
         if (at.Index.Value > long.MaxValue / PartsPerCommand)
@@ -35,15 +35,15 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
             )
         )
         {
-            long place = long.Parse(setting.AsSpan(SettingPrefix.Length), CultureInfo.InvariantCulture);
-            (long announced, long expiry, string other) = Read(place)!.Value;
+            long logIndex = long.Parse(setting.AsSpan(SettingPrefix.Length), CultureInfo.InvariantCulture);
+            (long announced, long expiry, string other) = Read(logIndex)!.Value;
             long now = at.Time.ToUnixTimeSeconds();
 
             // An expiry more than one lifetime ahead means that the command was announced before the clock was set
             // back.
             if (expiry < now || expiry > now + LifetimeSeconds)
             {
-                Forget(place);
+                Forget(logIndex);
             }
             else
             {
@@ -68,12 +68,12 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     }
 
     /// <summary>Stores a part. Repeating a part has no effect.</summary>
-    /// <returns>The reason for rejecting it; null if it is accepted.</returns>
-    internal string? Add(long place, int number, ReadOnlySpan<byte> bytes, string? user)
+    /// <returns>The reason for rejecting the part; null if it is accepted.</returns>
+    internal string? Add(long logIndex, int number, ReadOnlySpan<byte> bytes, string? user)
     {
-        if (Read(place) is not { } announced || announced.User != (user ?? ""))
+        if (Read(logIndex) is not { } announced || announced.User != (user ?? ""))
         {
-            return Gone;
+            return PartsMissingError;
         }
 
         if (bytes.Length != Math.Min(CommandParts.PartBytes, announced.Size - ((long)number * CommandParts.PartBytes)))
@@ -81,25 +81,27 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
             return "a part has another length than was announced";
         }
 
-        session.AddPiece(OffsetOf(place) + number, bytes);
+        session.AddPiece(OffsetOf(logIndex) + number, bytes);
         return null;
     }
 
     /// <summary>Assembles a command from its parts.</summary>
-    /// <returns>The reason it cannot be assembled; null on success.</returns>
-    internal string? Assemble(long place, string? user, out byte[] command)
+    /// <returns>The reason the command cannot be assembled; null on success.</returns>
+    internal string? Assemble(long logIndex, string? user, out byte[] command)
     {
         command = [];
-        if (Read(place) is not { } announced || announced.User != (user ?? ""))
+        if (Read(logIndex) is not { } announced || announced.User != (user ?? ""))
         {
-            return Gone;
+            return PartsMissingError;
         }
 
         // Each part's length was validated, so none is missing if the total matches. Check that first, so that a mere
         // announcement allocates no memory.
-        using (SqliteStatement sum = session.Connection.Prepare($"SELECT coalesce(sum(length(bytes)), 0) {OfPlace}"))
+        using (
+            SqliteStatement sum = session.Connection.Prepare($"SELECT coalesce(sum(length(bytes)), 0) {PartsOfCommand}")
+        )
         {
-            BindPlace(sum, place);
+            BindOffsetRange(sum, logIndex);
             long sent = sum.StepOrThrow() ? sum.Integer(0) : 0;
             if (sent != announced.Size)
             {
@@ -112,8 +114,8 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
 
         command = new byte[announced.Size];
         int arrived = 0;
-        using SqliteStatement parts = session.Connection.Prepare($"SELECT bytes {OfPlace} ORDER BY offset");
-        BindPlace(parts, place);
+        using SqliteStatement parts = session.Connection.Prepare($"SELECT bytes {PartsOfCommand} ORDER BY offset");
+        BindOffsetRange(parts, logIndex);
         while (parts.StepOrThrow())
         {
             ReadOnlySpan<byte> bytes = parts.Bytes(0);
@@ -124,30 +126,32 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
         return null;
     }
 
-    internal void Forget(long place)
+    internal void Forget(long logIndex)
     {
         session.Connection.Execute(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"DELETE FROM _graft_load WHERE offset BETWEEN {OffsetOf(place)} AND {OffsetOf(place) + PartsPerCommand - 1}"
+                $"DELETE FROM _graft_load WHERE offset BETWEEN {OffsetOf(logIndex)} AND "
+                    + $"{OffsetOf(logIndex) + PartsPerCommand - 1}"
             )
         );
-        session.DeleteSetting(NameOf(place));
+        session.DeleteSetting(NameOf(logIndex));
     }
 
-    private static void BindPlace(SqliteStatement parts, long place)
+    private static void BindOffsetRange(SqliteStatement parts, long logIndex)
     {
-        parts.BindInteger(1, OffsetOf(place));
-        parts.BindInteger(2, OffsetOf(place) + PartsPerCommand - 1);
+        parts.BindInteger(1, OffsetOf(logIndex));
+        parts.BindInteger(2, OffsetOf(logIndex) + PartsPerCommand - 1);
     }
 
-    private static string NameOf(long place) => string.Create(CultureInfo.InvariantCulture, $"{SettingPrefix}{place}");
+    private static string NameOf(long logIndex) =>
+        string.Create(CultureInfo.InvariantCulture, $"{SettingPrefix}{logIndex}");
 
-    private static long OffsetOf(long place) => -place * PartsPerCommand;
+    private static long OffsetOf(long logIndex) => -logIndex * PartsPerCommand;
 
-    private (long Size, long Expiry, string User)? Read(long place) =>
-        place <= long.MaxValue / PartsPerCommand
-        && session.Setting(NameOf(place))?.Split(' ', 3) is [var size, var expiry, var user]
+    private (long Size, long Expiry, string User)? Read(long logIndex) =>
+        logIndex <= long.MaxValue / PartsPerCommand
+        && session.Setting(NameOf(logIndex))?.Split(' ', 3) is [var size, var expiry, var user]
             ? (long.Parse(size, CultureInfo.InvariantCulture), long.Parse(expiry, CultureInfo.InvariantCulture), user)
             : null;
 }

@@ -1,7 +1,9 @@
 namespace Graft.Sqlite;
 
 /// <summary>A row that the recovery script skips without an error if another client has written it meanwhile.</summary>
-/// <param name="Key">Its key, for display.</param>
-/// <param name="Query">Counts the rows that have its restored values. The text is raw (<see cref="RawText"/>).</param>
-/// <param name="IsInsert">The row was removed, and not changed.</param>
+/// <param name="Key">The row's key, for display.</param>
+/// <param name="Query">
+/// A query that counts the rows with the restored values. The text is raw (<see cref="RawText"/>).
+/// </param>
+/// <param name="IsInsert">Whether the undone write deleted the row instead of updating it.</param>
 internal sealed record ConditionalRow(string Key, string Query, bool IsInsert);

@@ -5,10 +5,10 @@ using Graft.Storage;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A database that is converted before it is written to the log, to use <see cref="OwnPages"/> or to rebuild
-/// inconsistent indexes (<see cref="IndexRepair"/>). Otherwise every node would convert it at the upload's last entry
-/// and apply nothing else meanwhile, and older rule sets would renumber rows or leave the indexes as they are.
-/// Disposing the stream deletes its file.
+/// A database that is converted before it is written to the log, to use Graft's page layout (<see cref="OwnPages"/>) or
+/// to rebuild inconsistent indexes (<see cref="IndexRepair"/>). Otherwise every node would run the conversion at the
+/// upload's last entry and apply nothing else meanwhile, and older rule sets would renumber rows or leave the indexes
+/// as they are. Disposing the stream deletes the file.
 /// </summary>
 internal sealed class ConvertedDatabase : PlainStream
 {
@@ -29,15 +29,16 @@ internal sealed class ConvertedDatabase : PlainStream
 
     public override long Position { get; set; }
 
-    /// <summary>Checks a database in full and converts it if needed.</summary>
-    /// <param name="source">The data to load, positioned at its start. It is left at that position.</param>
+    /// <summary>Runs a full check of a database and converts it if needed.</summary>
+    /// <param name="source">The data to load, positioned at the start. The stream is left at that position.</param>
     /// <param name="factory">Opens the files.</param>
     /// <param name="files">The directory for up to two temporary copies.</param>
     /// <param name="worker">The worker that runs SQLite.</param>
     /// <param name="cancellation">Cancels the conversion.</param>
     /// <returns>
-    /// The converted database to write to the log, or the reason for rejecting it. Both are null if the source can be
-    /// sent unchanged: either it needs no conversion, or the nodes will reject it with a reason.
+    /// The converted database to write to the log, or the reason for rejecting the source. Both are null if the source
+    /// can be sent unchanged, either because no conversion is needed or because the nodes will report their own reason
+    /// for rejecting it.
     /// </returns>
     /// <exception cref="SqliteException">A SQLite error local to this node.</exception>
     /// <exception cref="DiskException">A disk error on this node.</exception>
@@ -52,47 +53,47 @@ internal sealed class ConvertedDatabase : PlainStream
         byte[] head = new byte[OwnPages.HeaderBytes];
         int count = await source.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation);
         source.Position = 0;
-        bool isPacked = FileTypeSniffer.IsGzip(head.AsSpan(0, count));
-        if (!isPacked && !OwnPages.AreIn(head.AsSpan(0, count)))
+        bool isCompressed = FileTypeSniffer.IsGzip(head.AsSpan(0, count));
+        if (!isCompressed && !OwnPages.AreIn(head.AsSpan(0, count)))
         {
-            string? what = FileTypeSniffer.Describe(head.AsSpan(0, count));
-            return (null, what is null ? null : $"this can't be loaded: it is {what}");
+            string? description = FileTypeSniffer.Describe(head.AsSpan(0, count));
+            return (null, description is null ? null : $"can't load the file: it is {description}");
         }
 
-        string given = files.NewImage();
+        string original = files.NewImage();
         string converted = files.NewImage();
         string? changed = null;
         try
         {
-            if (isPacked)
+            if (isCompressed)
             {
                 await using Stream unpacked = FileTypeSniffer.Open(source, leaveOpen: true);
-                await CopyAsync(unpacked, files, given, cancellation);
+                await CopyAsync(unpacked, files, original, cancellation);
             }
             else
             {
-                await CopyAsync(source, files, given, cancellation);
+                await CopyAsync(source, files, original, cancellation);
             }
 
             source.Position = 0;
-            string? why = null;
-            await worker.RunAsync(() => why = Convert(factory, given, converted, out changed));
-            changed ??= isPacked ? given : null;
-            if (why is not null)
+            string? reason = null;
+            await worker.RunAsync(() => reason = Convert(factory, original, converted, out changed));
+            changed ??= isCompressed ? original : null;
+            if (reason is not null)
             {
                 changed = null;
-                return (null, why);
+                return (null, reason);
             }
 
             return (changed is null ? null : new ConvertedDatabase(files, changed), null);
         }
-        catch (InvalidDataException damaged)
+        catch (InvalidDataException exception)
         {
-            return (null, damaged.Message);
+            return (null, exception.Message);
         }
         finally
         {
-            foreach (string path in (string[])[given, converted])
+            foreach (string path in (string[])[original, converted])
             {
                 if (path != changed)
                 {
@@ -147,16 +148,16 @@ internal sealed class ConvertedDatabase : PlainStream
         }
     }
 
-    private static string? Convert(ConnectionFactory factory, string given, string converted, out string? changed)
+    private static string? Convert(ConnectionFactory factory, string original, string converted, out string? changed)
     {
         changed = null;
         try
         {
-            using SqliteConnection database = factory.OpenCopy(given);
+            using SqliteConnection database = factory.OpenCopy(original);
             SqlRules rules = factory.Rules with { ComparesIndexes = true };
-            if (LoadedDatabase.Refuse(database, rules, builds: true, out bool hasBuilt) is { } why)
+            if (LoadedDatabase.Refuse(database, rules, builds: true, out bool hasBuilt) is { } reason)
             {
-                return why;
+                return reason;
             }
 
             if (OwnPages.Lacks(database))
@@ -167,14 +168,14 @@ internal sealed class ConvertedDatabase : PlainStream
             }
             else if (hasBuilt)
             {
-                changed = given;
+                changed = original;
             }
 
             return null;
         }
-        catch (SqliteException unreadable) when (!ErrorClass.IsNodeLocal(unreadable.Code))
+        catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
         {
-            return LoadedDatabase.Unreadable(unreadable);
+            return LoadedDatabase.Unreadable(exception);
         }
     }
 }

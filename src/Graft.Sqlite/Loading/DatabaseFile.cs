@@ -48,7 +48,8 @@ public sealed class DatabaseFile : IDisposable
 
             // Don't trust a foreign schema to call functions. The SELECT is the first read of the file.
             connection.Execute(
-                "PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; PRAGMA busy_timeout=5000; SELECT count(*) FROM sqlite_master"
+                "PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; PRAGMA busy_timeout=5000; "
+                    + "SELECT count(*) FROM sqlite_master"
             );
             return new DatabaseFile(connection);
         }
@@ -60,7 +61,7 @@ public sealed class DatabaseFile : IDisposable
     }
 
     /// <summary>Creates a database from an SQL script, such as one written by <see cref="Dump"/>.</summary>
-    /// <param name="path">The file to create. It must not exist yet.</param>
+    /// <param name="path">The file to create, which must not exist yet.</param>
     /// <param name="sql">The statements. They do not need to be wrapped in a transaction.</param>
     /// <param name="library">The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</param>
     /// <exception cref="DatabaseFileException">
@@ -74,7 +75,7 @@ public sealed class DatabaseFile : IDisposable
     }
 
     /// <summary>Creates a database from an SQL script of any length, running the statements as they are read.</summary>
-    /// <param name="path">The file to create. It must not exist yet.</param>
+    /// <param name="path">The file to create, which must not exist yet.</param>
     /// <param name="sql">The statements.</param>
     /// <param name="library">The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</param>
     /// <exception cref="DatabaseFileException">
@@ -86,7 +87,7 @@ public sealed class DatabaseFile : IDisposable
     /// <summary>
     /// Creates a database from an SQL script of any length, using the given time zone for local time.
     /// </summary>
-    /// <param name="path">The file to create. It must not exist yet.</param>
+    /// <param name="path">The file to create, which must not exist yet.</param>
     /// <param name="sql">The statements.</param>
     /// <param name="library">The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</param>
     /// <param name="timeZone">The time zone for <c>'localtime'</c>.</param>
@@ -121,7 +122,7 @@ public sealed class DatabaseFile : IDisposable
             if (!connection.IsAutocommit)
             {
                 throw new DatabaseFileException(
-                    "the text begins a transaction and doesn't end it: it may have been cut short"
+                    "the SQL script begins a transaction but never commits it; the script may be truncated"
                 );
             }
 
@@ -147,7 +148,7 @@ public sealed class DatabaseFile : IDisposable
     public string? FindRefusal() => Wrap(() => LoadedDatabase.Refuse(_connection, SqlRules.Newest));
 
     /// <summary>
-    /// Returns descriptions of the foreign key violations. Nodes accept a database even if it has some.
+    /// Returns descriptions of the foreign key violations. Violations don't prevent nodes from loading the database.
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
     public IReadOnlyList<string> FindBrokenKeys() => Wrap(() => BrokenKeys.Find(_connection));
@@ -171,7 +172,7 @@ public sealed class DatabaseFile : IDisposable
     /// mode, other applications' writes wait for the copy.
     /// </summary>
     /// <remarks>Indexes that are inconsistent with their tables are rebuilt in the copy where possible.</remarks>
-    /// <param name="path">The file to create. It must not exist yet.</param>
+    /// <param name="path">The file to create, which must not exist yet.</param>
     /// <exception cref="DatabaseFileException">
     /// The database could not be read, or the copy could not be written.
     /// </exception>
@@ -201,7 +202,7 @@ public sealed class DatabaseFile : IDisposable
             {
                 IndexRepair.FindReason(copy, builds: true, out _);
             }
-            catch (SqliteException unread) when (!ErrorClass.IsNodeLocal(unread.Code))
+            catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
             {
                 // A later check of the copy reports this error.
             }
@@ -234,14 +235,14 @@ public sealed class DatabaseFile : IDisposable
                     ", ",
                     DumpedTable.ReadAll(_connection).Select(static table => RawText.Readable(table.Name))
                 );
-                throw new ArgumentException($"there is no table '{unknown}'; there are: {known}", nameof(tables));
+                throw new ArgumentException($"no such table: '{unknown}'; available tables: {known}", nameof(tables));
             }
 
             bool isReplaced = false;
             using IEnumerator<bool> statements = dump.Write().GetEnumerator();
-            for (bool goesOn = true; goesOn; text.ResetWrittenCount())
+            for (bool hasMore = true; hasMore; text.ResetWrittenCount())
             {
-                while ((goesOn = statements.MoveNext()) && text.WrittenCount < ChunkBytes) { }
+                while ((hasMore = statements.MoveNext()) && text.WrittenCount < ChunkBytes) { }
 
                 // Each chunk ends at a statement boundary, so no character is split.
                 isReplaced |= !Utf8.IsValid(text.WrittenSpan);
@@ -250,7 +251,11 @@ public sealed class DatabaseFile : IDisposable
 
             return (IReadOnlyList<string>)(
                 isReplaced
-                    ? [.. dump.Omitted, "letters of the schema that aren't UTF-8; the rows have theirs"]
+                    ?
+                    [
+                        .. dump.Omitted,
+                        "bytes in the schema that aren't valid UTF-8 (replaced with U+FFFD); row data is unaffected",
+                    ]
                     : dump.Omitted
             );
         });
@@ -273,11 +278,11 @@ public sealed class DatabaseFile : IDisposable
         }
     }
 
-    private static T Wrap<T>(Func<T> ask)
+    private static T Wrap<T>(Func<T> operation)
     {
         try
         {
-            return ask();
+            return operation();
         }
         catch (SqliteException failed)
         {

@@ -10,15 +10,17 @@ internal static class LoadedDatabase
     // SQLite creates these tables if it was built with SQLITE_ENABLE_STAT4, which is common on developer machines.
     // Other builds ignore them when planning.
     private const string OtherStatistics =
-        "SELECT name FROM sqlite_master WHERE type='table' AND name LIKE 'sqlite\\_stat_' ESCAPE '\\' AND name<>'sqlite_stat1'";
+        "SELECT name FROM sqlite_master WHERE type='table' AND name LIKE 'sqlite\\_stat_' ESCAPE '\\' AND "
+        + "name<>'sqlite_stat1'";
 
     /// <summary>Checks and converts a file.</summary>
     /// <param name="factory">Opens the file.</param>
-    /// <param name="files">The directory that contains it.</param>
-    /// <param name="path">Its path. It must not be open elsewhere.</param>
+    /// <param name="files">The directory that contains the file.</param>
+    /// <param name="path">The path of the file, which must not be open elsewhere.</param>
     /// <param name="interruption">Cancels the work.</param>
     /// <returns>
-    /// The reason for rejecting the file, which depends only on its bytes; null if it is ready for <see cref="Adopt"/>.
+    /// The reason for rejecting the file, which depends only on the file's bytes; null if the file is ready for
+    /// <see cref="Adopt"/>.
     /// </returns>
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal static string? Prepare(
@@ -30,19 +32,20 @@ internal static class LoadedDatabase
     {
         if (!HasHeader(files, path))
         {
-            return "that isn't a database of SQLite: it doesn't begin with 'SQLite format 3'; a text of SQL is sent as a write";
+            return "that isn't a database of SQLite: it doesn't begin with 'SQLite format 3'; "
+                + "a text of SQL is sent as a write";
         }
 
         try
         {
-            string? why = Convert(factory, files, path, interruption);
+            string? reason = Convert(factory, files, path, interruption);
 
             // SQLite may report a failed read as corruption, and then only this node would reject the database.
             return !factory.SawFailure
-                ? why
+                ? reason
                 : throw new SqliteException(
                     ResultCode.InputOutput,
-                    "A call to a file failed while a database was read."
+                    "An I/O error occurred while reading the database to be loaded."
                 );
         }
         catch (SqliteException failed) when (!ErrorClass.IsNodeLocal(failed.Code) && !factory.SawFailure)
@@ -82,13 +85,14 @@ internal static class LoadedDatabase
     {
         string copy = files.NewImage();
 
-        // In the background, a full disk fails the work and the log entry redoes it. The entry waits for space instead.
+        // In the background, a full disk fails the conversion, which is repeated when the log entry is applied. During
+        // apply, the conversion waits for disk space instead.
         using (SqliteConnection loaded = interruption is null ? factory.OpenSuccessor(path) : factory.OpenCopy(path))
         using (interruption?.Watch(loaded))
         {
-            if (Refuse(loaded, factory.Rules, builds: true, out _) is { } why)
+            if (Refuse(loaded, factory.Rules, builds: true, out _) is { } reason)
             {
-                return why;
+                return reason;
             }
 
             // A conversion stalls every node, so the sender normally converts the database beforehand
@@ -146,7 +150,7 @@ internal static class LoadedDatabase
             : IntegrityCheck.EarlierVerdict(loaded, opensAll: !rules.LeavesUnopenedIndexes) is { } verdict
                 ? $"the database is damaged: {verdict}"
             : null;
-        fault ??= rules.ComparesIndexes ? WhyNotReadAgain(loaded) : null;
+        fault ??= rules.ComparesIndexes ? GetSchemaReloadError(loaded) : null;
         string encoding = loaded.Scalar("PRAGMA encoding") ?? string.Empty;
         return fault is not null ? fault
             : encoding != "UTF-8"
@@ -161,23 +165,25 @@ internal static class LoadedDatabase
                 ? Refusals.CostlyView
             : SchemaObject
                 .ReadAll(loaded)
-                .Select(one => UnmeteredCallDetector.WhyNot(one.Sql, rules, rules.ReadsAsSqlite))
-                .FirstOrDefault(static why => why is not null)
-                is { } unpriced
-                ? unpriced
+                .Select(schemaObject => UnmeteredCallDetector.WhyNot(schemaObject.Sql, rules, rules.ReadsAsSqlite))
+                .FirstOrDefault(static reason => reason is not null)
+                is { } unmetered
+                ? unmetered
             : rules.ReservesPragmaNames && PragmaNames.FindConflict(SchemaObject.ReadAll(loaded)) is { } reserved
                 ? reserved
             : rules.RejectsKeysToOwnTables && OwnTableReferences.Find(loaded, SchemaObject.ReadAll(loaded)) is { } key
                 ? key
             : ForeignModule(loaded, rules) is { } module ? Refusals.Module(module)
             : TableWithLastRowId(loaded) is { } table
-                ? $"the table {table} has a row with the highest rowid, {long.MaxValue.ToString(CultureInfo.InvariantCulture)}, behind which rowids are chosen at random; give it another"
+                ? $"the table {table} has a row with the highest rowid, "
+                    + $"{long.MaxValue.ToString(CultureInfo.InvariantCulture)}, behind which rowids are chosen at "
+                    + $"random; give it another"
             : null;
     }
 
     // A connection treats an invalid encoding number as UTF-8, but only until the schema changes (sqlite3InitOne in
     // SQLite's prepare.c). So force a reload.
-    private static string? WhyNotReadAgain(SqliteConnection loaded)
+    private static string? GetSchemaReloadError(SqliteConnection loaded)
     {
         try
         {
@@ -236,7 +242,8 @@ internal static class LoadedDatabase
             if (
                 TableShape.RowIdOf(loaded, name) is { } rowId
                 && loaded.Scalar(
-                    $"SELECT 1 FROM main.{TableShape.Quoted(name)} WHERE {rowId}={long.MaxValue.ToString(CultureInfo.InvariantCulture)}"
+                    $"SELECT 1 FROM main.{TableShape.Quoted(name)} WHERE "
+                        + $"{rowId}={long.MaxValue.ToString(CultureInfo.InvariantCulture)}"
                 )
                     is not null
             )

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Graft.Sqlite;
 
-/// <summary>Reads an uploaded SQL script one statement at a time, without holding all of it in memory.</summary>
+/// <summary>Reads an uploaded SQL script one statement at a time, without holding the whole script in memory.</summary>
 /// <remarks>
 /// Chunks are deleted as they are read, so that the statements can reuse their pages. If the script rolls back, the
 /// chunks reappear, but reading still continues after them. To restart after rolling back the whole entry, create a new
@@ -20,8 +20,8 @@ internal sealed class LoadedText(WriterSession session)
     private bool _isAtEnd;
 
     /// <summary>
-    /// Returns the next statement, including any text before it and its semicolon; empty after the last one. The span
-    /// is valid until the next call.
+    /// Returns the next statement, including any preceding text and the closing semicolon; empty after the last
+    /// statement. The span is valid until the next call.
     /// </summary>
     /// <remarks>A statement that exceeds SQLite's length limit is returned incomplete, and is the last one.</remarks>
     /// <exception cref="SqliteException">An error local to this node.</exception>
@@ -56,9 +56,9 @@ internal sealed class LoadedText(WriterSession session)
         int wanted = _end + Math.Max(FillBytes, _end);
         while (_end < wanted && !_isAtEnd)
         {
-            // Leave no statement open, because it would block statements that change tables.
+            // Leave no statement open, because an open statement would block those that change tables.
             using (
-                SqliteStatement piece = session.Connection.Prepare(
+                SqliteStatement chunk = session.Connection.Prepare(
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"SELECT bytes, offset FROM _graft_load WHERE offset>{_read} ORDER BY offset LIMIT 1"
@@ -66,13 +66,13 @@ internal sealed class LoadedText(WriterSession session)
                 )
             )
             {
-                if (!piece.StepOrThrow())
+                if (!chunk.StepOrThrow())
                 {
                     _isAtEnd = true;
                     return;
                 }
 
-                ReadOnlySpan<byte> bytes = piece.Bytes(0);
+                ReadOnlySpan<byte> bytes = chunk.Bytes(0);
                 if (_window.Length < _end + bytes.Length)
                 {
                     Array.Resize(ref _window, Math.Max(_end + bytes.Length, 2 * _window.Length));
@@ -80,7 +80,7 @@ internal sealed class LoadedText(WriterSession session)
 
                 bytes.CopyTo(_window.AsSpan(_end));
                 _end += bytes.Length;
-                _read = piece.Integer(1);
+                _read = chunk.Integer(1);
             }
 
             session.Connection.Execute(

@@ -3,12 +3,13 @@ using Graft.Storage;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Assembles, checks and fsyncs a fully uploaded database in the background, so that the entry that installs it does
-/// not block the writer for that work.
+/// Assembles, checks and fsyncs a fully uploaded database in the background, so that the log entry that installs the
+/// database does not block the writer for that work.
 /// </summary>
 /// <remarks>
-/// This is a local optimization. The outcome depends only on the uploaded bytes, so it is the same as the entry would
-/// compute. If the preparation fails or never ran, the entry does all the work.
+/// This is a local optimization. The outcome depends only on the uploaded bytes, and so matches the outcome that
+/// applying the entry would compute. If the preparation fails or never ran, all the work is done when the entry is
+/// applied.
 /// </remarks>
 internal sealed class PreparedLoad : IDisposable
 {
@@ -22,13 +23,13 @@ internal sealed class PreparedLoad : IDisposable
     private readonly string _path;
     private bool _isReady;
     private bool _isTaken;
-    private string? _why;
+    private string? _rejectionReason;
 
     /// <summary>Starts the preparation.</summary>
     /// <param name="hash">The hash that identifies the upload.</param>
-    /// <param name="reader">A reader that sees the chunks. This object takes ownership of it.</param>
-    /// <param name="factory">Opens the new database. This object takes ownership of it.</param>
-    /// <param name="files">The directory in which to assemble it.</param>
+    /// <param name="reader">A reader that sees the chunks. This object takes ownership of the reader.</param>
+    /// <param name="factory">Opens the new database. This object takes ownership of the factory.</param>
+    /// <param name="files">The directory in which to assemble the database.</param>
     internal PreparedLoad(string hash, Reader reader, ConnectionFactory factory, Generations files)
     {
         (_hash, _reader, _files, _path) = (hash, reader, files, files.NewImage());
@@ -57,18 +58,18 @@ internal sealed class PreparedLoad : IDisposable
 
     /// <summary>Waits for the preparation to finish.</summary>
     /// <param name="hash">The upload that is about to be installed.</param>
-    /// <param name="why">The reason for rejecting the database; null if it is accepted.</param>
+    /// <param name="reason">The reason for rejecting the database; null if it is accepted.</param>
     /// <returns>The path of the prepared file; null if this is a different upload or the preparation failed.</returns>
-    internal string? Finish(string hash, out string? why)
+    internal string? Finish(string hash, out string? reason)
     {
-        why = null;
+        reason = null;
         if (hash != _hash)
         {
             return null;
         }
 
         _done.Wait();
-        why = _why;
+        reason = _rejectionReason;
         _isTaken = _isReady;
         return _isReady ? _path : null;
     }
@@ -79,22 +80,26 @@ internal sealed class PreparedLoad : IDisposable
         {
             using (IDiskFile file = _files.CreateImage(_path))
             {
-                _why = UploadAssembler.Assemble(_reader.Connection, Convert.FromHexString(_hash), (bytes, offset) =>
-                {
-                    ThrowIfCanceled();
-                    file.Write(bytes, offset);
-                });
+                _rejectionReason = UploadAssembler.Assemble(
+                    _reader.Connection,
+                    Convert.FromHexString(_hash),
+                    (bytes, offset) =>
+                    {
+                        ThrowIfCanceled();
+                        file.Write(bytes, offset);
+                    }
+                );
             }
 
             _reader.End();
-            _why ??= LoadedDatabase.Prepare(factory, _files, _path, _interruption);
+            _rejectionReason ??= LoadedDatabase.Prepare(factory, _files, _path, _interruption);
             ThrowIfCanceled();
             _files.FlushImage(_path);
             _isReady = true;
         }
         catch (Exception failed) when (failed is DiskException or SqliteException or OperationCanceledException)
         {
-            // The log entry redoes the work, and handles a local failure in the usual way.
+            // The work is repeated when the log entry is applied, and a local failure is then handled in the usual way.
         }
         finally
         {

@@ -33,26 +33,26 @@ internal sealed class RecoveredTable
     /// <summary>Human-readable samples of the restored rows.</summary>
     internal IReadOnlyList<string> Samples => SampleList;
 
-    /// <summary>All rows that are left alone, each with the reason.</summary>
+    /// <summary>All skipped rows, each with the reason.</summary>
     internal IReadOnlyList<string> Reasons => _reasons;
 
-    /// <summary>The reason the whole table could not be compared; null if it was compared.</summary>
+    /// <summary>The reason the whole table could not be compared; null if the table was compared.</summary>
     internal string? Omission { get; init; }
 
     internal List<string> SampleList { get; } = [];
 
-    /// <summary>The triggers of the table that don't write to other rows while its rows are restored.</summary>
+    /// <summary>The table's triggers whose writes are suspended while rows are restored.</summary>
     internal IReadOnlyList<string> SuspendedTriggers { get; set; } = [];
 
     /// <summary>The rows to check after the script has run.</summary>
     internal List<ConditionalRow> ConditionalRows { get; } = [];
 
-    internal void LeaveOut(string key, string why) => _reasons.Add($"{key}: {why}");
+    internal void LeaveOut(string key, string reason) => _reasons.Add($"{key}: {reason}");
 
     /// <summary>Corrects the counts for a row that doesn't have its old values after the script has run.</summary>
-    internal void NoteMissed(ConditionalRow row)
+    internal void RecordSkipped(ConditionalRow row)
     {
         (Inserted, Updated) = row.IsInsert ? (Inserted - 1, Updated) : (Inserted, Updated - 1);
-        LeaveOut(row.Key, "another client wrote while the undo was running");
+        LeaveOut(row.Key, "another client made a conflicting write while the undo was running");
     }
 }

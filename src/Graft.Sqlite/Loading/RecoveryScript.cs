@@ -3,20 +3,23 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Writes the SQL script that restores rows, and suspends the writes of triggers while it runs.
+/// Writes the SQL script that restores rows. While the script runs, writes by triggers are suspended.
 /// </summary>
 /// <remarks>
 /// <para>
-/// A trigger could change any row, including one that a client wrote later. Its writes aren't needed either: the rows
-/// that triggers changed along with the undone write are compared and restored like all others. So the script replaces
-/// the triggers of each table that it writes (<see cref="TriggerText"/>), and puts the originals back at its end. It
-/// runs as one transaction, so no other client sees the replacements.
+/// A trigger could change any row, including one that a client wrote later. Writes by triggers aren't needed either:
+/// the rows that triggers changed along with the undone write are compared and restored like all others. So the script
+/// replaces the triggers of each table that it writes (<see cref="TriggerText"/>), and restores the originals at the
+/// end. The script runs as one transaction, so no other client sees the replacements.
 /// </para>
 /// <para>All texts are raw (<see cref="RawText"/>).</para>
 /// </remarks>
 internal sealed class RecoveryScript
 {
-    /// <summary>Part of the error of a script that was planned on a state that has changed since.</summary>
+    /// <summary>
+    /// Part of the error message when the database has changed since the script was planned. The CLI matches on this
+    /// text.
+    /// </summary>
     internal const string Outdated = "the database changed after the undo was planned";
 
     private const string OfUser = "substr(name,1,7) NOT IN ('_graft_','sqlite_')";
@@ -34,7 +37,7 @@ internal sealed class RecoveryScript
         var virtualTables = new HashSet<string>(StringComparer.Ordinal);
         var triggers = new List<Trigger>();
 
-        // In the order of their creation, which decides the order in which SQLite runs triggers. Tables come first.
+        // Read in creation order, which determines the order in which SQLite runs triggers. Tables come first.
         using (
             SqliteStatement read = RawText.Prepare(
                 copy,
@@ -87,7 +90,7 @@ internal sealed class RecoveryScript
 
     /// <summary>Appends statements.</summary>
     /// <param name="sql">The statements.</param>
-    /// <param name="tables">All tables that they change, as <see cref="RawText.Key"/> has them.</param>
+    /// <param name="tables">All tables that the statements change, folded with <see cref="RawText.Key"/>.</param>
     internal void Add(string sql, IEnumerable<string> tables)
     {
         if (_written.Count == 0)

@@ -40,7 +40,7 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
     }
 
     /// <summary>Sets the key under which a deleted row is restored.</summary>
-    /// <returns>The reason the row cannot be restored; null if it can.</returns>
+    /// <returns>The reason the row cannot be restored; null on success.</returns>
     internal string? Move(RowComparison rows, string[] values, out bool isMoved)
     {
         isMoved = false;
@@ -57,11 +57,11 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
 
         isMoved = moved is not null;
         values[at] = moved ?? values[at];
-        return moved is null ? "a later row has its key" : null;
+        return moved is null ? "a newer row uses the same key" : null;
     }
 
-    /// <summary>Updates a row's foreign keys to the keys under which its parents are restored.</summary>
-    /// <returns>The reason that is not possible; null on success.</returns>
+    /// <summary>Updates a row's foreign keys to the keys under which the parent rows are restored.</summary>
+    /// <returns>The reason the foreign keys cannot be updated; null on success.</returns>
     internal string? Follow(RowComparison rows, string[] values)
     {
         if (_tables.Count == 0)
@@ -77,7 +77,7 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
             {
                 if (moved is null)
                 {
-                    return "it refers to a row that doesn't come back";
+                    return "it references a row that can't be restored";
                 }
 
                 values[column] = moved;
@@ -87,7 +87,8 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
         return null;
     }
 
-    // The referenced column may itself be a foreign key. Then it gets its new value from the row that it references.
+    // The referenced column may itself be a foreign key. In that case, the new value comes from the next row in the
+    // chain of references.
     private bool TryFindMove(string table, string column, string value, HashSet<string> seen, out string? moved)
     {
         moved = null;
@@ -111,8 +112,8 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
 
     private bool HasRestoredRows(RowComparison rows)
     {
-        using SqliteStatement back = RawText.Prepare(connection, rows.Restored);
-        return back.StepOrThrow();
+        using SqliteStatement statement = RawText.Prepare(connection, rows.Restored);
+        return statement.StepOrThrow();
     }
 
     private void Find(RowComparison rows, bool mayMove)
@@ -141,18 +142,19 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
         _tables.Add(rows.Name, moves);
         long? next = mayMove ? FirstFree(rows, key) : null;
 
-        // SQLite reuses a rowid only if it is above all remaining ones (https://sqlite.org/autoinc.html). A row with a
-        // lower one was given it explicitly, for example by an earlier restore.
+        // SQLite reuses a rowid only if it is above all remaining ones (https://sqlite.org/autoinc.html). A lower rowid
+        // must have been assigned explicitly, for example by an earlier restore.
         long last = next is null || rows.HasHiddenKey ? long.MinValue : LastOf(rows, key, RowComparison.After);
         int[] others = next is null ? [] : IndexOthers(rows, at);
-        var back = new HashSet<string>(StringComparer.Ordinal);
+        var matchedKeys = new HashSet<string>(StringComparer.Ordinal);
         foreach (string[] row in taken)
         {
             string old = row[at];
             string? moved = null;
             if (next is { } number && Follow(rows, row) is null && NumberOf(old) > last)
             {
-                moved = FindRestored(rows, row, at, others, back) ?? number.ToString(CultureInfo.InvariantCulture);
+                moved = FindRestored(rows, row, at, others, matchedKeys)
+                    ?? number.ToString(CultureInfo.InvariantCulture);
                 next = number + 1;
             }
 
@@ -212,7 +214,7 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
     }
 
     // The row may already have been restored by an earlier run of the same command.
-    private string? FindRestored(RowComparison rows, string[] row, int at, int[] others, HashSet<string> back)
+    private string? FindRestored(RowComparison rows, string[] row, int at, int[] others, HashSet<string> matchedKeys)
     {
         if (others.Length == 0)
         {
@@ -231,7 +233,7 @@ internal sealed class RestoredKeys(SqliteConnection connection, bool renumbers)
         while (found.StepOrThrow())
         {
             string key = SqlLiteral.Of(found, 0);
-            if (back.Add(key))
+            if (matchedKeys.Add(key))
             {
                 return key;
             }

@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Builds the queries that compare a table's rows across three databases: before a write, after it, and now.
+/// Builds the queries that compare a table's rows across three databases: before a write, after the write, and now.
 /// </summary>
 /// <remarks>All strings are raw (<see cref="RawText"/>).</remarks>
 internal sealed class RowComparison
@@ -18,8 +18,8 @@ internal sealed class RowComparison
     {
         (Name, Table, Keys, Columns) = (RawText.Key(table.Name), table.Quoted, keys, columns);
 
-        // A table's ON CONFLICT clause may make a row replace another. OR ABORT also changes the behavior of triggers,
-        // so use it only for such tables.
+        // A table's ON CONFLICT clause may make a row replace another. OR ABORT prevents that but also changes the
+        // behavior of triggers, so use it only for such tables.
         OnConflict = sqlNow.Contains("CONFLICT", StringComparison.OrdinalIgnoreCase) ? "OR ABORT " : "";
     }
 
@@ -39,8 +39,8 @@ internal sealed class RowComparison
     internal bool HasHiddenKey { get; private init; }
 
     /// <summary>
-    /// Which of <see cref="Columns"/> refer to other rows: the table's <see cref="Name"/>, and the column that they
-    /// refer to, in quotes and in lower case.
+    /// The foreign key columns. Each element has an index into <see cref="Columns"/>, the <see cref="Name"/> of the
+    /// parent table, and the referenced column, quoted and in lower case.
     /// </summary>
     internal IReadOnlyList<(int Column, string Parent, string Key)> References { get; private init; } = [];
 
@@ -65,7 +65,7 @@ internal sealed class RowComparison
         + $"(SELECT 1 FROM {After}.{Table} AS a WHERE {SameKey("a", "b")})";
 
     /// <summary>
-    /// A query for the rows that the write changed: <see cref="Columns"/> before the write, then after it.
+    /// A query for the rows that the write changed: <see cref="Columns"/> before the write, then after the write.
     /// </summary>
     internal string Changed =>
         $"SELECT {List("b")},{List("a")} FROM {Before}.{Table} AS b JOIN {After}.{Table} AS a ON {SameKey("a", "b")} "
@@ -76,25 +76,28 @@ internal sealed class RowComparison
         $"SELECT count(*) FROM {After}.{Table} AS a WHERE NOT EXISTS "
         + $"(SELECT 1 FROM {Before}.{Table} AS b WHERE {SameKey("b", "a")})";
 
-    /// <summary>The condition that a row has the key of this one.</summary>
+    /// <summary>Returns an SQL condition that matches rows with the same key as the given row.</summary>
     /// <param name="values">Literals for <see cref="Columns"/>.</param>
     /// <param name="prefix">The alias of the table and a dot, if the columns need one.</param>
     internal string HasKey(string[] values, string prefix = "") =>
         string.Join(" AND ", Keys.Select(key => $"{prefix}{key} IS {values[Array.IndexOf(Columns, key)]}"));
 
-    /// <summary>The condition that a row has exactly these values. SQLite finds it by its key.</summary>
+    /// <summary>
+    /// Returns an SQL condition that matches a row with exactly these values. The condition includes the key, so that
+    /// SQLite can look the row up.
+    /// </summary>
     internal string HasRow(string[] values) =>
         $"{HasKey(values)} AND "
         + string.Join(" AND ", Columns.Select((column, at) => $"{column} IS {values[at]} COLLATE BINARY"));
 
-    /// <summary>A text that identifies a row among those of all tables.</summary>
+    /// <summary>Returns a string that identifies a row across all tables.</summary>
     internal string IdentityOf(string[] values) => $"{Table}{HasKey(values)}";
 
     /// <summary>Creates the comparison for a table.</summary>
     /// <param name="connection">A connection with all three databases.</param>
     /// <param name="table">A table in the database from before the write.</param>
-    /// <param name="omission">The reason its rows cannot be compared.</param>
-    /// <returns>Null if they cannot be compared.</returns>
+    /// <param name="omission">The reason the table's rows cannot be compared.</param>
+    /// <returns>Null if the rows cannot be compared.</returns>
     internal static RowComparison? Of(SqliteConnection connection, DumpedTable table, out string? omission)
     {
         (string Name, long Key)[] before = ColumnsOf(connection, Before, table.Name);
@@ -102,8 +105,8 @@ internal sealed class RowComparison
         (string Name, long Key)[] now = ColumnsOf(connection, "main", table.Name);
         string sqlNow = SqlNow(connection, table);
         omission =
-            after.Length == 0 ? "the write has dropped the table"
-            : sqlNow.Length == 0 ? "the table isn't there any more"
+            after.Length == 0 ? "the write dropped the table"
+            : sqlNow.Length == 0 ? "the table no longer exists"
             : null;
         if (omission is not null)
         {
@@ -122,7 +125,7 @@ internal sealed class RowComparison
         string[] keys = [.. from column in before where column.Key > 0 orderby column.Key select column.Name];
         if (keys.Except(columns, StringComparer.Ordinal).Any())
         {
-            omission = "it has another primary key now";
+            omission = "the table's primary key has changed";
             return null;
         }
 
@@ -138,7 +141,7 @@ internal sealed class RowComparison
         string? rowId = Array.Find(RowIdNames, name =>
             !before.Concat(now).Any(column => RawText.Key(column.Name) == name)
         );
-        omission = rowId is null ? "it has no key by which rows can be compared" : null;
+        omission = rowId is null ? "the table has no primary key or accessible rowid" : null;
         return rowId is null
             ? null
             : new(table, [rowId], [rowId, .. quoted], sqlNow)
@@ -159,7 +162,7 @@ internal sealed class RowComparison
         return read.StepOrThrow() ? RawText.Of(read, 0) : "";
     }
 
-    // A composite foreign key has one element for each of its columns.
+    // Returns one element per column of a composite foreign key.
     private static (int Column, string Parent, string Key)[] ReferencesOf(
         SqliteConnection connection,
         DumpedTable table,
@@ -207,12 +210,12 @@ internal sealed class RowComparison
         return [.. columns];
     }
 
-    private string List(string of) => string.Join(',', Columns.Select(column => $"{of}.{column}"));
+    private string List(string alias) => string.Join(',', Columns.Select(column => $"{alias}.{column}"));
 
-    private string SameKey(string one, string other) =>
-        string.Join(" AND ", Keys.Select(key => $"{one}.{key} IS {other}.{key}"));
+    private string SameKey(string left, string right) =>
+        string.Join(" AND ", Keys.Select(key => $"{left}.{key} IS {right}.{key}"));
 
     // Compare with BINARY: values that differ count as different even if the column's collation treats them as equal.
-    private string Same(string one, string other) =>
-        string.Join(" AND ", Columns.Select(column => $"{one}.{column} IS {other}.{column} COLLATE BINARY"));
+    private string Same(string left, string right) =>
+        string.Join(" AND ", Columns.Select(column => $"{left}.{column} IS {right}.{column} COLLATE BINARY"));
 }

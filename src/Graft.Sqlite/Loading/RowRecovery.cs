@@ -3,25 +3,32 @@ using System.Globalization;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Finds the rows that a write has removed or changed, and the SQL that brings them back into a database that has been
-/// written to since.
+/// Finds the rows that a write deleted or changed, and generates the SQL that restores them in a database that has been
+/// modified since.
 /// </summary>
 /// <remarks>
-/// Rows are compared by their primary keys, or by their rowids if a table has none. Virtual tables aren't compared. The
-/// SQL is tried on a copy, with all constraints: only what works there is written. It changes no row that was written
-/// later, neither by a trigger (<see cref="RecoveryScript"/>) nor by a foreign key (<see cref="UpdateCascades"/>).
+/// Rows are compared by their primary keys, or by their rowids if a table has none. Virtual tables aren't compared.
+/// Each statement is first tried on a copy, with all constraints, and only statements that succeed there are included.
+/// The SQL changes no row that was written later, whether through a trigger (<see cref="RecoveryScript"/>) or through a
+/// foreign key (<see cref="UpdateCascades"/>).
 /// </remarks>
 internal static class RowRecovery
 {
-    /// <summary>Writes the SQL.</summary>
-    /// <param name="before">A file with the database as it was before the write.</param>
-    /// <param name="after">The same right after it.</param>
-    /// <param name="now">A copy of the database as it is today. It's changed: the rows come back in it.</param>
-    /// <param name="enforcesKeys">Whether a row may refer only to rows that are there.</param>
-    /// <param name="sql">A seekable stream for the statements, as UTF-8. They belong into one transaction.</param>
-    /// <param name="renumbers">Whether a removed row comes back under a new number if a later row has its own.</param>
-    /// <param name="library">A library of SQLite, as <see cref="SqliteOptions.Library"/>.</param>
-    /// <returns>The tables that the write has changed.</returns>
+    /// <summary>Writes the SQL that restores the rows.</summary>
+    /// <param name="before">The path of the database as it was before the write.</param>
+    /// <param name="after">The path of the database as it was immediately after the write.</param>
+    /// <param name="now">
+    /// The path of a copy of the current database. This method restores the rows in that copy.
+    /// </param>
+    /// <param name="enforcesKeys">Whether foreign keys are enforced.</param>
+    /// <param name="sql">
+    /// A seekable stream that receives the statements as UTF-8. They must be run in one transaction.
+    /// </param>
+    /// <param name="renumbers">
+    /// Whether a deleted row is restored with a new rowid if a later row has taken the original one.
+    /// </param>
+    /// <param name="library">The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</param>
+    /// <returns>The tables that the write changed.</returns>
     /// <exception cref="DatabaseFileException">A file can't be read.</exception>
     internal static IReadOnlyList<RecoveredTable> Write(
         string before,
@@ -57,7 +64,8 @@ internal static class RowRecovery
             }
 
             // Some row violates a deferred foreign key. Outside a transaction, SQLite checks such keys after each
-            // statement, which finds that row. This isn't the first choice, because it rejects cycles of rows too.
+            // statement, which identifies that row. This is only a fallback, because it also rejects rows that
+            // reference each other in a cycle.
             connection.Execute("ROLLBACK; PRAGMA main.journal_mode=MEMORY");
             sql.SetLength(start);
             return Plan();
@@ -80,7 +88,7 @@ internal static class RowRecovery
             connection.Execute("COMMIT");
             return true;
         }
-        catch (SqliteException refused) when (refused.Code == ResultCode.ConstraintForeignKey)
+        catch (SqliteException exception) when (exception.Code == ResultCode.ConstraintForeignKey)
         {
             return false;
         }

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Brings rows back in a copy, and writes down the statements that did.</summary>
+/// <summary>Restores rows in a copy of the database, and records the statements that succeed.</summary>
 /// <param name="connection">The copy, with the databases that <see cref="RowComparison"/> needs.</param>
-/// <param name="renumbers">As <see cref="RestoredKeys"/> has it.</param>
-/// <param name="script">Where the statements go.</param>
+/// <param name="renumbers">See the parameter of the same name in <see cref="RestoredKeys"/>.</param>
+/// <param name="script">Receives the statements.</param>
 internal sealed class RowWriter(SqliteConnection connection, bool renumbers, RecoveryScript script)
 {
     private const int SamplesMax = 3;
@@ -45,7 +45,7 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
 
         foreach (Attempt attempt in _waiting)
         {
-            Skip(attempt, "it refers to a row that isn't there any more");
+            Skip(attempt, "it references a row that no longer exists");
         }
 
         foreach ((RowComparison rows, RecoveredTable result) in compared)
@@ -76,8 +76,8 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         {
             string[] values = ValuesOf(removed, 0, rows.Columns.Length);
             bool isMoved = false;
-            string? why = _keys.Follow(rows, values) ?? _keys.Move(rows, values, out isMoved);
-            TryUnless(why, new Attempt(rows, result, values, null) { IsRenumbered = isMoved && !rows.HasHiddenKey });
+            string? reason = _keys.Follow(rows, values) ?? _keys.Move(rows, values, out isMoved);
+            TryUnless(reason, new Attempt(rows, result, values, null) { IsRenumbered = isMoved && !rows.HasHiddenKey });
         }
     }
 
@@ -92,15 +92,15 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         }
     }
 
-    private void TryUnless(string? why, Attempt attempt)
+    private void TryUnless(string? reason, Attempt attempt)
     {
-        if (why is null)
+        if (reason is null)
         {
             Try(attempt);
         }
         else
         {
-            Skip(attempt, why);
+            Skip(attempt, reason);
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         }
     }
 
-    // Only a row that is still as the write left it is changed, both in the copy and in the running database.
+    // Changes a row only if no later write has modified it, both in the copy and in the live database.
     private void TryUpdate(Attempt attempt, string[] written)
     {
         (RowComparison rows, string[] wanted) = (attempt.Rows, attempt.Values);
@@ -132,13 +132,13 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         long matches = CountOf(rows, rows.HasRow(present));
         if (differing.Length == 0 || matches == 0)
         {
-            Explain(attempt, "it was written again later");
+            Explain(attempt, "it was modified by a later write");
             return;
         }
 
         // A primary key that isn't the rowid may be NULL in several rows.
         UpdateCascades.Cascade cascade = _cascades.Follow(rows, present, differing.Select(at => rows.Columns[at]));
-        if ((matches > 1 ? "several rows have its key" : cascade.Obstacle) is { } obstacle)
+        if ((matches > 1 ? "several rows have the same key" : cascade.Obstacle) is { } obstacle)
         {
             Skip(attempt, obstacle);
             return;
@@ -148,7 +148,8 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         string sql = $"UPDATE {rows.OnConflict}{rows.Table} SET {set} WHERE {rows.HasRow(present)};\n";
         if (TryRun(attempt, sql))
         {
-            // Later statements rely on what a cascade has changed, so such an update must not be skipped.
+            // Later statements rely on the rows that a cascade changed, so an update with a cascade must not be
+            // skipped.
             string check = cascade.Rows.Count == 0 ? "" : RecoveryScript.Guard("changes()<>1");
             script.Add($"{cascade.Guards}{sql}{check}", [rows.Name, .. cascade.Tables]);
             _cascades.Note(rows, wanted, cascade);
@@ -173,14 +174,16 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
             bool isTaken = attempt.IsInsert && CountOf(attempt.Rows, attempt.Rows.HasKey(attempt.Values)) > 0;
             Explain(
                 attempt,
-                isTaken ? "it was written again later" : failed?.Message ?? "a trigger skips it with RAISE(IGNORE)"
+                isTaken
+                    ? "its key is used by a row that was written later"
+                    : failed?.Message ?? "a trigger skips it with RAISE(IGNORE)"
             );
         }
 
         return false;
     }
 
-    private void Explain(Attempt attempt, string why)
+    private void Explain(Attempt attempt, string reason)
     {
         RowComparison rows = attempt.Rows;
         if (CountOf(rows, rows.HasRow(attempt.Values)) > 0)
@@ -190,7 +193,7 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         else
         {
             bool isRemoved = !attempt.IsInsert && CountOf(rows, rows.HasKey(attempt.Values)) == 0;
-            Skip(attempt, isRemoved ? "it was removed later" : why);
+            Skip(attempt, isRemoved ? "it was deleted by a later write" : reason);
         }
     }
 
@@ -213,10 +216,11 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
             connection.Execute(Encoding.Latin1.GetBytes(raw));
             return null;
         }
-        catch (SqliteException refused)
-            when (ResultCode.Primary(refused.Code) is ResultCode.Constraint or ResultCode.Error or ResultCode.Mismatch)
+        catch (SqliteException exception)
+            when (ResultCode.Primary(exception.Code) is ResultCode.Constraint or ResultCode.Error or ResultCode.Mismatch
+            )
         {
-            return refused;
+            return exception;
         }
     }
 
@@ -244,8 +248,8 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         }
     }
 
-    private static void Skip(Attempt attempt, string why) =>
-        attempt.Result.LeaveOut(Describe(attempt.Rows, attempt.Rows.Keys, attempt.Values), why);
+    private static void Skip(Attempt attempt, string reason) =>
+        attempt.Result.LeaveOut(Describe(attempt.Rows, attempt.Rows.Keys, attempt.Values), reason);
 
     private long CountOf(RowComparison rows, string condition)
     {
@@ -279,11 +283,11 @@ internal sealed class RowWriter(SqliteConnection connection, bool renumbers, Rec
         return text.Length <= SampleLengthMax ? text : $"{text[..(SampleLengthMax - 4)]} ...";
     }
 
-    /// <summary>A statement that brings a row back.</summary>
+    /// <summary>An attempt to restore one row.</summary>
     /// <param name="Rows">The table.</param>
-    /// <param name="Result">What is counted of it.</param>
-    /// <param name="Values">The row as it was, as literals.</param>
-    /// <param name="Written">The row as the write left it; null if the write removed it.</param>
+    /// <param name="Result">The table's outcome, in which the attempt is counted.</param>
+    /// <param name="Values">The row's original values, as literals.</param>
+    /// <param name="Written">The row's values after the write; null if the write deleted the row.</param>
     private sealed record Attempt(RowComparison Rows, RecoveredTable Result, string[] Values, string[]? Written)
     {
         /// <summary>Whether the row is restored under a new key.</summary>

@@ -16,8 +16,8 @@ internal sealed class StatementReader(TextReader text)
     private bool _isAtEnd;
 
     /// <summary>
-    /// Returns the next statement, including any text before it and its semicolon; empty after the last one. The span
-    /// is valid until the next call.
+    /// Returns the next statement, including any preceding text and the closing semicolon; empty after the last
+    /// statement. The span is valid until the next call.
     /// </summary>
     /// <exception cref="DatabaseFileException">
     /// The script contains a NUL, after which SQLite would ignore everything.
@@ -52,17 +52,21 @@ internal sealed class StatementReader(TextReader text)
         {
             int count = text.ReadBlock(_block);
             _isAtEnd = count < _block.Length;
-            int most = Encoding.UTF8.GetMaxByteCount(count);
-            if (_window.Length < _end + most)
+            int maxBytes = Encoding.UTF8.GetMaxByteCount(count);
+            if (_window.Length < _end + maxBytes)
             {
-                Array.Resize(ref _window, Math.Max(_end + most, (int)Math.Min(2L * _window.Length, Array.MaxLength)));
+                Array.Resize(
+                    ref _window,
+                    Math.Max(_end + maxBytes, (int)Math.Min(2L * _window.Length, Array.MaxLength))
+                );
             }
 
             int added = _encoder.GetBytes(_block.AsSpan(0, count), _window.AsSpan(_end), flush: _isAtEnd);
             if (_window.AsSpan(_end, added).IndexOf((byte)0) is >= 0 and var zero)
             {
                 throw new DatabaseFileException(
-                    $"there is a zero byte in line {_line + _window.AsSpan(0, _end + zero).Count((byte)'\n')}, behind which SQLite reads nothing"
+                    $"line {_line + _window.AsSpan(0, _end + zero).Count((byte)'\n')} contains a NUL byte, after "
+                        + "which SQLite would ignore the rest of the script"
                 );
             }
 

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>Rewrites a <c>CREATE TRIGGER</c> statement so that the trigger changes no ordinary table.</summary>
 /// <remarks>
 /// All texts are raw (<see cref="RawText"/>). The grammar is at https://sqlite.org/lang_createtrigger.html. Inside a
-/// trigger, the target of a write has no schema name and no <c>WITH</c> clause precedes it.
+/// trigger, a write has no <c>WITH</c> clause, and its target has no schema name.
 /// </remarks>
 internal sealed class TriggerText
 {
@@ -31,8 +31,8 @@ internal sealed class TriggerText
     /// full-text index. <c>RAISE(FAIL)</c> and <c>RAISE(ROLLBACK)</c> become <c>RAISE(ABORT)</c>, which undoes exactly
     /// one statement.
     /// </summary>
-    /// <param name="sql">The trigger, as the schema stores it.</param>
-    /// <param name="virtualTables">The names of the virtual tables, as <see cref="RawText.Key"/> has them.</param>
+    /// <param name="sql">The trigger's SQL, as stored in the schema.</param>
+    /// <param name="virtualTables">The names of the virtual tables, folded with <see cref="RawText.Key"/>.</param>
     /// <param name="hasWrites">Whether a statement was removed.</param>
     /// <returns>The new statement; <paramref name="sql"/> if nothing changes; null if nothing remains.</returns>
     internal static string? WithoutWrites(string sql, IReadOnlySet<string> virtualTables, out bool hasWrites)
@@ -65,15 +65,16 @@ internal sealed class TriggerText
             : $"{text.Copy(0, begin)}{body} END";
     }
 
-    // BEGIN can also be the name of the trigger, the table or a column. No statement follows it there, behind ON.
+    // BEGIN can also be the name of the trigger, the table or a column. Only the keyword comes after ON and is followed
+    // by a statement.
     private int FindBegin()
     {
-        bool isBehindOn = false;
+        bool isAfterOn = false;
         for (int at = 0; at < _tokens.Count; at++)
         {
-            isBehindOn |= Is(at, "ON");
+            isAfterOn |= Is(at, "ON");
             if (
-                isBehindOn
+                isAfterOn
                 && Is(at, "BEGIN")
                 && (
                     IsQuery(at + 1)

@@ -5,8 +5,8 @@ namespace Graft.Sqlite;
 
 /// <summary>Finds the rows that the <c>ON UPDATE</c> actions of foreign keys would change along with a row.</summary>
 /// <remarks>
-/// An update may cascade only to rows that nobody has written since the undone write. <c>SET NULL</c> and
-/// <c>SET DEFAULT</c> never restore anything, so they may reach no row. All texts are raw (<see cref="RawText"/>).
+/// An update may cascade only to rows that no client has written since the undone write. <c>SET NULL</c> and <c>SET
+/// DEFAULT</c> never restore anything, so they must not affect any row. All texts are raw (<see cref="RawText"/>).
 /// </remarks>
 internal sealed class UpdateCascades
 {
@@ -16,7 +16,7 @@ internal sealed class UpdateCascades
     private readonly HashSet<string> _changed = new(StringComparer.Ordinal);
 
     /// <summary>Reads the foreign keys that the database has now.</summary>
-    /// <param name="connection">Has the databases that <see cref="RowComparison"/> needs.</param>
+    /// <param name="connection">A connection with the databases that <see cref="RowComparison"/> needs.</param>
     /// <param name="tables">The tables that are compared.</param>
     internal UpdateCascades(SqliteConnection connection, IEnumerable<RowComparison> tables)
     {
@@ -32,7 +32,7 @@ internal sealed class UpdateCascades
     internal bool HasChanged(RowComparison rows, string[] values) =>
         _changed.Count > 0 && _changed.Contains(rows.IdentityOf(values));
 
-    /// <summary>Records an update that was carried out.</summary>
+    /// <summary>Records an update that has been executed.</summary>
     internal void Note(RowComparison rows, string[] values, Cascade cascade)
     {
         if (_byParent.Count > 0)
@@ -44,7 +44,7 @@ internal sealed class UpdateCascades
 
     /// <summary>Follows the actions that an update would cause.</summary>
     /// <param name="rows">The table.</param>
-    /// <param name="values">The row as it is now.</param>
+    /// <param name="values">The row's current values.</param>
     /// <param name="columns">The columns that change, in quotes.</param>
     internal Cascade Follow(RowComparison rows, string[] values, IEnumerable<string> columns)
     {
@@ -86,7 +86,8 @@ internal sealed class UpdateCascades
         return cascade;
     }
 
-    // Null if one of them must not change. The guards fail the script if another client adds or changes one meanwhile.
+    // Returns the child rows; null if any of them must not change. The guards fail the script if another client adds or
+    // changes a child row in the meantime.
     private List<string[]>? FindChildren(ForeignKey key, RowComparison parent, string[] values, Cascade cascade)
     {
         RowComparison? child = _compared.GetValueOrDefault(RawText.Key(key.Child));
@@ -109,7 +110,7 @@ internal sealed class UpdateCascades
             }
 
             string[] row = [.. Enumerable.Range(0, child.Columns.Length).Select(column => SqlLiteral.Of(read, column))];
-            if (!HasChanged(child, row) && !IsAsAfterWrite(child, row))
+            if (!HasChanged(child, row) && !IsUnchangedSinceWrite(child, row))
             {
                 return null;
             }
@@ -130,7 +131,7 @@ internal sealed class UpdateCascades
         return children;
     }
 
-    private bool IsAsAfterWrite(RowComparison rows, string[] values)
+    private bool IsUnchangedSinceWrite(RowComparison rows, string[] values)
     {
         using SqliteStatement found = RawText.Prepare(
             _connection,
@@ -169,10 +170,10 @@ internal sealed class UpdateCascades
         return keys.FindAll(static key => key.Action is "CASCADE" or "SET NULL" or "SET DEFAULT");
     }
 
-    /// <summary>What an update changes beyond its own row.</summary>
+    /// <summary>The effects of an update on other rows.</summary>
     internal sealed class Cascade
     {
-        /// <summary>Why the update must not run; null if it may.</summary>
+        /// <summary>The reason the update must not run; null if the update is allowed.</summary>
         internal string? Obstacle { get; set; }
 
         /// <summary>Statements that must precede the update.</summary>

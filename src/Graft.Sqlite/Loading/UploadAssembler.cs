@@ -22,11 +22,11 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     private const string SizeSetting = "load size";
     private const string ExpirySetting = "load expiry";
     private const string BytesSetting = "load bytes";
-    private const string None =
+    private const string NoUploadError =
         "there's no load of this name under way: it has ended, expired, or another was begun; begin it again";
 
     private PreparedLoad? _prepared;
-    private string? _whole;
+    private string? _completedHash;
     private bool _isDatabase;
 
     /// <summary>Whether a fully uploaded database is being assembled and checked. Thread-safe.</summary>
@@ -39,9 +39,9 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     /// background (<see cref="PreparedLoad"/>).
     /// </summary>
     /// <param name="open">Opens a reader that sees the commit.</param>
-    internal void PrepareWhole(Func<Reader> open)
+    internal void PrepareCompletedUpload(Func<Reader> open)
     {
-        if (_whole is { } hash && _isDatabase)
+        if (_completedHash is { } hash && _isDatabase)
         {
             EndPreparation();
             try
@@ -54,7 +54,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             }
         }
 
-        _whole = null;
+        _completedHash = null;
     }
 
     /// <summary>Begins an upload, aborting any that is in progress.</summary>
@@ -68,12 +68,12 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     }
 
     /// <summary>Stores a chunk. Repeating a chunk has no effect.</summary>
-    /// <returns>The reason for rejecting it; null if it is accepted.</returns>
+    /// <returns>The reason for rejecting the chunk; null if it is accepted.</returns>
     internal string? Add(ReadOnlyMemory<byte> hash, long offset, ReadOnlyMemory<byte> bytes, in AppliedAt at)
     {
         if (!IsInProgress(hash.Span, at))
         {
-            return None;
+            return NoUploadError;
         }
 
         // Chunks occupy every node's database until the upload completes, so accept no more than the announced size.
@@ -89,43 +89,44 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         session.AddPiece(offset, bytes.Span);
         session.SetSetting(BytesSetting, arrived);
         _isDatabase = offset == 0 ? bytes.Span.StartsWith("SQLite format 3\0"u8) : _isDatabase;
-        _whole = arrived == Number(SizeSetting) ? Convert.ToHexStringLower(hash.Span) : null;
+        _completedHash = arrived == Number(SizeSetting) ? Convert.ToHexStringLower(hash.Span) : null;
         return null;
     }
 
-    /// <summary>Assembles the chunks as the incoming state and checks it.</summary>
+    /// <summary>Assembles the chunks into the incoming state and checks that database.</summary>
     /// <returns>
-    /// The reason for rejecting it, which is the same on every node; null if it is ready for the commit to install.
+    /// The reason for rejecting the database, which is the same on every node; null if the database is ready for the
+    /// commit to install.
     /// </returns>
     internal string? End(ReadOnlyMemory<byte> hash, in AppliedAt at)
     {
         if (!IsInProgress(hash.Span, at))
         {
-            return None;
+            return NoUploadError;
         }
 
         files.ClearIncoming();
         using ConnectionFactory factory = openFiles();
-        string? why;
-        if (_prepared?.Finish(Convert.ToHexStringLower(hash.Span), out why) is { } path)
+        string? reason;
+        if (_prepared?.Finish(Convert.ToHexStringLower(hash.Span), out reason) is { } path)
         {
             files.ReplaceIncoming(path);
         }
         else
         {
-            // If the preparation ran out of disk space, its leftover file would use space that is needed now.
+            // If the preparation ran out of disk space, the leftover file would use space that is needed now.
             EndPreparation();
             using (IDiskFile file = files.CreateIncoming())
             {
-                why = Assemble(session.Connection, hash.Span, (bytes, offset) =>
+                reason = Assemble(session.Connection, hash.Span, (bytes, offset) =>
                     files.WriteIncoming(file, bytes, offset)
                 );
             }
 
-            why ??= LoadedDatabase.Prepare(factory, files, files.Incoming);
+            reason ??= LoadedDatabase.Prepare(factory, files, files.Incoming);
         }
 
-        if (why is null)
+        if (reason is null)
         {
             // The chunks are discarded with the replaced database. Deleting them there would take as long as writing
             // them.
@@ -135,28 +136,28 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
         Clear();
         files.ClearIncoming();
-        return why;
+        return reason;
     }
 
     /// <summary>Verifies that an SQL script has been fully uploaded.</summary>
     /// <returns>
-    /// The reason it cannot be run, which is the same on every node, after discarding the upload; null if it can be
-    /// run, in which case <see cref="Clear"/> must be called afterwards.
+    /// Null if the script can be run, in which case <see cref="Clear"/> must be called afterward. Otherwise the reason,
+    /// which is the same on every node, and the upload has been discarded.
     /// </returns>
     internal string? WhyNotRun(ReadOnlyMemory<byte> hash, in AppliedAt at)
     {
         if (!IsInProgress(hash.Span, at))
         {
-            return None;
+            return NoUploadError;
         }
 
-        string? why = Assemble(session.Connection, hash.Span, write: null);
-        if (why is not null)
+        string? reason = Assemble(session.Connection, hash.Span, write: null);
+        if (reason is not null)
         {
             Clear();
         }
 
-        return why;
+        return reason;
     }
 
     /// <summary>Discards the upload.</summary>
@@ -164,7 +165,8 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     {
         EndPreparation();
         session.Connection.Execute(
-            $"DELETE FROM _graft_load WHERE offset>=0; DELETE FROM _graft_setting WHERE name IN ('{HashSetting}', '{SizeSetting}', '{ExpirySetting}', '{BytesSetting}')"
+            $"DELETE FROM _graft_load WHERE offset>=0; DELETE FROM _graft_setting WHERE name IN ('{HashSetting}', "
+                + $"'{SizeSetting}', '{ExpirySetting}', '{BytesSetting}')"
         );
     }
 
@@ -173,7 +175,8 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     /// <param name="hash">The expected SHA-256.</param>
     /// <param name="write">Receives the chunks.</param>
     /// <returns>
-    /// The reason they do not match the announcement, which is the same on every node; null if they match.
+    /// The reason the chunks do not match the announced size and hash, which is the same on every node; null if they
+    /// match.
     /// </returns>
     internal static string? Assemble(SqliteConnection connection, ReadOnlySpan<byte> hash, PieceWriter? write)
     {
@@ -184,14 +187,14 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         );
         long offset = 0;
         using (
-            SqliteStatement pieces = connection.Prepare(
+            SqliteStatement chunks = connection.Prepare(
                 "SELECT offset, bytes FROM _graft_load WHERE offset>=0 ORDER BY offset"
             )
         )
         {
-            while (pieces.StepOrThrow())
+            while (chunks.StepOrThrow())
             {
-                if (pieces.Integer(0) != offset)
+                if (chunks.Integer(0) != offset)
                 {
                     return string.Create(
                         CultureInfo.InvariantCulture,
@@ -199,7 +202,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
                     );
                 }
 
-                ReadOnlySpan<byte> bytes = pieces.Bytes(1);
+                ReadOnlySpan<byte> bytes = chunks.Bytes(1);
                 sum.AppendData(bytes);
                 write?.Invoke(bytes, offset);
                 offset += bytes.Length;
@@ -210,7 +213,8 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             ? null
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"what has arrived ({offset} of {size} bytes) isn't what was announced: its SHA-256 differs; load it again"
+                $"what has arrived ({offset} of {size} bytes) isn't what was announced: "
+                    + $"its SHA-256 differs; load it again"
             );
     }
 

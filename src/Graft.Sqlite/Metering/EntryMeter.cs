@@ -6,14 +6,14 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// A step that copies a megabyte costs far more than a trivial one. SQLite does not report how much a step copies, but
 /// no value can exceed the connection's length limit. So a statement runs with a low limit unless it is known to need
-/// more. If that is too low, the entry is retried at the next level, where the limit is four times as high and each
-/// step counts four times as much.
+/// more. If the limit is too low, the entry is retried at the next level, where the limit is four times as high and
+/// each step counts four times as much.
 /// </remarks>
 internal sealed class EntryMeter
 {
     private const int SmallestBytes = 4096;
 
-    /// <summary>All values that a statement may hold at once.</summary>
+    /// <summary>The maximum total size in bytes of the values that a statement may hold at once.</summary>
     internal const long MemoryBytes = 2L << 30;
 
     private long _budget;
@@ -33,7 +33,7 @@ internal sealed class EntryMeter
     /// Returns the value length limit for a statement that can hold the given number of values, capped at the given
     /// maximum.
     /// </summary>
-    internal static int BytesFor(long words, int most) => (int)Math.Min(most, MemoryBytes / Math.Max(1, words));
+    internal static int BytesFor(long words, int maxBytes) => (int)Math.Min(maxBytes, MemoryBytes / Math.Max(1, words));
 
     /// <summary>
     /// Returns the lowest level, starting from the given one, that admits a value of this length; the last level if

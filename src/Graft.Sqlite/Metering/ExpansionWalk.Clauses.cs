@@ -108,7 +108,7 @@ internal ref partial struct ExpansionWalk
             || (OwnNames.Is(word, "WINDOW"u8) && IsName(at + 1) && _tokens.Is(_sql, at + 2, "AS"u8));
     }
 
-    // WITH can also be an identifier. It is a keyword only if a name, AS and a parenthesis follow.
+    // WITH can also be an identifier. Treat the token as a keyword only if a name, AS and a parenthesis follow.
     private readonly bool IsWith(int at) => _tokens.Is(_sql, at, "WITH"u8) && BodyOf(FirstOfWith(at), out _) >= 0;
 
     private readonly int FirstOfWith(int at) => _tokens.Is(_sql, at + 1, "RECURSIVE"u8) ? at + 2 : at + 1;
@@ -164,7 +164,7 @@ internal ref partial struct ExpansionWalk
             next++;
         }
 
-        // Each definition also has a cost of its own, because SQLite parses it and resolves its names.
+        // Each definition is also charged once for itself, because SQLite parses it and resolves the names inside.
         scope = tables;
         foreach (CommonTable table in tables.ByName.Values)
         {
@@ -239,7 +239,7 @@ internal ref partial struct ExpansionWalk
     private readonly bool IsStar(int from, int end) =>
         _sql[_tokens[end - 1].Start] == (byte)'*' && (end - from == 1 || _tokens[end - 2].Kind == SqlTokenKind.Dot);
 
-    // Returns the column's name and size, and adds the other names by which it may be referenced
+    // Returns the column's name and size, and adds the other names that may refer to the column
     // (sqlite3ColumnsFromExprList in select.c).
     private readonly ColumnSize Column(int from, int end, long size, NameSizes? names, List<ColumnSize> others)
     {

@@ -3,11 +3,11 @@ using System.Runtime.CompilerServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Counts the words of a statement as SQLite compiles it: with every view and common table expression expanded at each
-/// reference, and every name replaced by the expression that it stands for.
+/// Counts the words (tokens) of a statement in the form that SQLite compiles: with every view and common table
+/// expression expanded at each reference, and every name replaced by the expression that it stands for.
 /// </summary>
 /// <remarks>
-/// Where SQLite may or may not expand something, this assumes that it does, because an underestimate can stall the
+/// Where SQLite may or may not expand something, the walk assumes an expansion, because an underestimate can stall the
 /// whole cluster. Names are recognized as in SQLite's grammar (parse.y), including keywords and quoted names.
 /// </remarks>
 internal ref partial struct ExpansionWalk
@@ -21,11 +21,13 @@ internal ref partial struct ExpansionWalk
     private long _visits;
     private int _nesting;
 
-    /// <summary>Takes a statement.</summary>
-    /// <param name="sql">Its text.</param>
-    /// <param name="tokens">Its tokens, as SQLite reads them.</param>
-    /// <param name="schema">What names stand for.</param>
-    /// <param name="outerNesting">If this is a view, how many levels are open in the views that lead to it.</param>
+    /// <summary>Creates a walk over one statement.</summary>
+    /// <param name="sql">The statement's text.</param>
+    /// <param name="tokens">The statement's tokens, as SQLite reads them.</param>
+    /// <param name="schema">The costs of the schema's tables and views.</param>
+    /// <param name="outerNesting">
+    /// For a view, the subquery nesting depth at which other views reference this one.
+    /// </param>
     /// <param name="effort">Counts the work of the walk itself.</param>
     internal ExpansionWalk(
         ReadOnlySpan<byte> sql,
@@ -39,8 +41,8 @@ internal ref partial struct ExpansionWalk
         _effort = ref effort;
         (_tokens, _schema, _outerNesting) = (tokens, schema, outerNesting);
 
-        // Almost every statement needs one or two visits per token. If one needs this many, SQLite would expand it just
-        // as often.
+        // Almost every statement needs one or two visits per token. A statement that needs this many visits would cause
+        // just as many expansions in SQLite.
         _visitsMax = 500_000 + (16L * tokens.Count);
     }
 
@@ -278,7 +280,7 @@ internal ref partial struct ExpansionWalk
         return tables;
     }
 
-    // Returns the expression's word count, which is the cost of each name that refers to it.
+    // Returns the expression's word count, which is the cost of each name that refers to the expression.
     private long Expression(int from, int end, CommonTables? scope, NameSizes? names, ref SqlCost cost)
     {
         long size = 0;
@@ -286,7 +288,7 @@ internal ref partial struct ExpansionWalk
         {
             _visits++;
             SqlToken token = _tokens[i];
-            long one = 1;
+            long tokenSize = 1;
             if (token.Kind == SqlTokenKind.Open && token.Partner > i && IsSelect(i + 1))
             {
                 Relation inner = Level(i + 1, token.Partner, scope, names, wantsColumns: false);
@@ -302,14 +304,14 @@ internal ref partial struct ExpansionWalk
             }
             else if (names is not null)
             {
-                one = SizeOf(i, names);
+                tokenSize = SizeOf(i, names);
             }
 
-            size = Math.Min(SqlCost.Max, size + one);
+            size = Math.Min(SqlCost.Max, size + tokenSize);
             cost = cost with
             {
-                Work = Math.Min(SqlCost.Max, cost.Work + one + (token.Length >> 4)),
-                Words = Math.Min(SqlCost.Max, cost.Words + one),
+                Work = Math.Min(SqlCost.Max, cost.Work + tokenSize + (token.Length >> 4)),
+                Words = Math.Min(SqlCost.Max, cost.Words + tokenSize),
             };
         }
 
@@ -345,11 +347,11 @@ internal ref partial struct ExpansionWalk
         }
 
         ReadOnlySpan<byte> name = NameOf(at);
-        for (CommonTables? around = hasSchema ? null : scope; around is not null; around = around.Outer)
+        for (CommonTables? enclosing = hasSchema ? null : scope; enclosing is not null; enclosing = enclosing.Outer)
         {
             _visits++;
             _effort.AddName(name.Length);
-            if (around.ByName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out CommonTable? table))
+            if (enclosing.ByName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out CommonTable? table))
             {
                 return Of(table, outer);
             }
@@ -399,10 +401,10 @@ internal ref partial struct ExpansionWalk
         }
 
         long size = 1;
-        for (NameSizes? around = names; around is not null; around = around.Outer)
+        for (NameSizes? enclosing = names; enclosing is not null; enclosing = enclosing.Outer)
         {
             _effort.AddName(name.Length);
-            size = Math.Max(size, around.Of(name));
+            size = Math.Max(size, enclosing.Of(name));
         }
 
         return size;

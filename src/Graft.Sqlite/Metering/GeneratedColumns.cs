@@ -1,27 +1,28 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Measures a table's generated columns. For each reference to one, SQLite compiles its expression, and recursively
-/// those of the generated columns that it references (sqlite3ExprCodeGeneratedColumn in expr.c).
+/// Measures a table's generated columns. For each reference to a generated column, SQLite compiles the column's
+/// expression, and recursively those of the generated columns that the expression references
+/// (sqlite3ExprCodeGeneratedColumn in expr.c).
 /// </summary>
 internal sealed class GeneratedColumns(NameComparer comparer)
 {
     /// <summary>
-    /// The most tokens along a chain of columns that refer to each other. SQLite limits the depth of each expression,
-    /// but compiles the whole chain recursively.
+    /// The maximum number of tokens along a chain of columns that refer to each other. SQLite limits the depth of each
+    /// expression, but compiles the whole chain recursively.
     /// </summary>
     internal const int ChainTokensMax = 10_000;
 
-    // SQLITE_LIMIT_EXPR_DEPTH: a longer expression is wider, but not deeper.
+    // SQLITE_LIMIT_EXPR_DEPTH. An expression with more tokens than this can be wider, but not deeper.
     private const int ExpressionDepthMax = 1_000;
 
     private readonly Dictionary<byte[], Column> _columns = new(comparer);
     private readonly Stack<Column> _open = new();
 
-    /// <summary>What it costs to mention a table.</summary>
-    /// <param name="sql">The statement that made it.</param>
-    /// <param name="columns">How many columns it has, those of its indexes included.</param>
-    /// <param name="schema">The schema that it belongs to.</param>
+    /// <summary>Returns the cost of referencing a table.</summary>
+    /// <param name="sql">The table's CREATE statement.</param>
+    /// <param name="columns">The number of columns, including those of the table's indexes.</param>
+    /// <param name="schema">The schema that contains the table.</param>
     internal static Relation Find(ReadOnlySpan<byte> sql, int columns, SchemaCosts schema)
     {
         SqlCost cost = SqlCost.Table with { Words = columns };
@@ -80,7 +81,8 @@ internal sealed class GeneratedColumns(NameComparer comparer)
         }
     }
 
-    // A depth-first search with its own stack: the statement isn't validated yet, and may have any number of columns.
+    // A depth-first search with an explicit stack: the statement isn't validated yet, and may have any number of
+    // columns.
     private long SizeOf(ReadOnlySpan<byte> sql, SqlTokens tokens, Column start)
     {
         if (!start.IsVisited)
@@ -96,9 +98,9 @@ internal sealed class GeneratedColumns(NameComparer comparer)
                 _open.Pop();
                 column.Size = column.Sum;
                 column.Chain += Math.Min(ExpressionDepthMax, end - column.Opened - 1);
-                if (_open.TryPeek(out Column? user))
+                if (_open.TryPeek(out Column? dependent))
                 {
-                    user.Add(column.Size, column.Chain);
+                    dependent.Add(column.Size, column.Chain);
                 }
 
                 continue;

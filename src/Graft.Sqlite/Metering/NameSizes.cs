@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
-/// <summary>Names in a SELECT that stand for more than one word each.</summary>
-/// <param name="outer">Those of the SELECT around it, which are known in it too.</param>
+/// <summary>The names in a SELECT that expand to more than one word, each with its word count.</summary>
+/// <param name="outer">The names of the enclosing SELECT, which are visible in this one too.</param>
 /// <param name="comparer">Compares names.</param>
 internal sealed class NameSizes(NameSizes? outer, NameComparer comparer)
 {
@@ -14,8 +14,8 @@ internal sealed class NameSizes(NameSizes? outer, NameComparer comparer)
     /// <summary>The largest size in this scope and the enclosing ones.</summary>
     internal long Largest { get; private set; } = outer?.Largest ?? 1;
 
-    /// <summary>Adds columns to names, which are made if there are none yet.</summary>
-    /// <returns>How much work that took, in the units of <see cref="WalkEffort"/>.</returns>
+    /// <summary>Adds a relation's columns to <paramref name="names"/>, which is created on demand.</summary>
+    /// <returns>The work done, in the units of <see cref="WalkEffort"/>.</returns>
     internal static long Add(ref NameSizes? names, NameSizes? outer, Relation relation, NameComparer comparer)
     {
         long effort = relation.Columns.Count + relation.Others.Count;

@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Estimates the work in a <c>printf</c> format that is not apparent from its length or its arguments.
+/// Estimates the work in a <c>printf</c> format that is not apparent from the lengths of the format and the arguments.
 /// </summary>
 internal static unsafe class PrintfFormat
 {
@@ -12,8 +12,7 @@ internal static unsafe class PrintfFormat
     /// <summary>Returns the total repeat count of conversions such as <c>%.2000000000c</c>.</summary>
     /// <remarks>
     /// SQLite appends the characters one at a time, and continues long after the result is too large. That takes
-    /// seconds per conversion and cannot be interrupted. The format is scanned to its end even if SQLite would stop
-    /// partway.
+    /// seconds per conversion and cannot be interrupted. The whole format is scanned even if SQLite would stop partway.
     /// </remarks>
     /// <param name="library">The library that owns the values.</param>
     /// <param name="count">The number of arguments, including the format.</param>
@@ -55,9 +54,9 @@ internal static unsafe class PrintfFormat
                 }
                 else if (*at == (byte)'*')
                 {
-                    int asked = next < count ? unchecked((int)library.ValueInt64(values[next])) : 0;
+                    int argument = next < count ? unchecked((int)library.ValueInt64(values[next])) : 0;
                     next++;
-                    precision = at[-1] == (byte)'.' ? Math.Abs((long)asked) : precision;
+                    precision = at[-1] == (byte)'.' ? Math.Abs((long)argument) : precision;
                 }
             }
 

@@ -23,7 +23,7 @@ internal static class QuadraticCosts
     /// <param name="sql">The SQL text.</param>
     /// <param name="tokens">The tokens of its first statement.</param>
     /// <param name="definitions">The number of common table expressions.</param>
-    /// <param name="words">The number of words, including those of its views and tables.</param>
+    /// <param name="words">The number of words, including those of the referenced views and tables.</param>
     internal static long Work(ReadOnlySpan<byte> sql, SqlTokens tokens, long definitions, long words)
     {
         if (tokens.Count < TokensMin)
@@ -69,7 +69,8 @@ internal static class QuadraticCosts
             }
         }
 
-        // Three counts of tokens, or one and the words, don't fit into 64 bits.
+        // Use 128 bits: the product of three token counts, or of a token count and the word count, can overflow 64
+        // bits.
         Int128 work =
             ((Int128)windows * windows * windows / 16)
             + ((Int128)windows * words / 8)

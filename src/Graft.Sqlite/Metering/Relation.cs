@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>The cost of referencing a table, view, common table expression or subquery in a statement.</summary>
-/// <param name="Cost">The cost of compiling it at the reference.</param>
-/// <param name="Columns">Its columns, from left to right.</param>
+/// <param name="Cost">The cost of compiling the relation at the reference.</param>
+/// <param name="Columns">The columns, from left to right.</param>
 /// <param name="Others">Other names by which a column may be referenced, such as the text of its expression.</param>
 /// <param name="IsPartial">
 /// Whether some columns are not listed because a <c>*</c> stands for them. Each of those counts as one word.

@@ -16,8 +16,11 @@ internal sealed class SchemaCosts
     private readonly SqlMeasure _measure;
     private int _nesting;
 
-    /// <summary>Takes the schema as it is now.</summary>
-    /// <param name="objects">In an order that is the same on every node: of views that mention each other in a circle, the first one costs less.</param>
+    /// <summary>Computes the costs for the current schema.</summary>
+    /// <param name="objects">
+    /// The schema objects, in an order that is the same on every node. The order matters: if views reference each other
+    /// in a cycle, the first one costs less.
+    /// </param>
     /// <param name="isExact">As for <see cref="SqlMeasure"/>.</param>
     /// <param name="isBounded">See <see cref="IsBounded"/>.</param>
     internal SchemaCosts(IReadOnlyList<SchemaObject> objects, bool isExact = false, bool isBounded = false)
@@ -26,29 +29,29 @@ internal sealed class SchemaCosts
         (_names, _triggers) = (new(Comparer), new(Comparer));
         (_isExact, _measure) = (isExact, new SqlMeasure(isExact));
         Count = objects.Count;
-        foreach (SchemaObject one in objects)
+        foreach (SchemaObject schemaObject in objects)
         {
-            TextBytes += one.Sql.Length;
-            LongestText = Math.Max(LongestText, one.Sql.Length);
-            if (one.Sql.Length > EntryMeter.BytesAt(0))
+            TextBytes += schemaObject.Sql.Length;
+            LongestText = Math.Max(LongestText, schemaObject.Sql.Length);
+            if (schemaObject.Sql.Length > EntryMeter.BytesAt(0))
             {
-                (int literal, int token) = _measure.LongestIn(one.Sql);
+                (int literal, int token) = _measure.LongestIn(schemaObject.Sql);
                 (LongestLiteral, LongestToken) = (Math.Max(LongestLiteral, literal), Math.Max(LongestToken, token));
             }
 
-            if (one.Type[0] == (byte)'t' && one.Type[1] == (byte)'r')
+            if (schemaObject.Type[0] == (byte)'t' && schemaObject.Type[1] == (byte)'r')
             {
-                if (!_triggers.TryGetValue(one.Table, out List<byte[]>? triggers))
+                if (!_triggers.TryGetValue(schemaObject.Table, out List<byte[]>? triggers))
                 {
-                    _triggers.Add(one.Table, triggers = []);
+                    _triggers.Add(schemaObject.Table, triggers = []);
                 }
 
-                triggers.Add(one.Sql);
-                _triggerNames.Add(one.Name);
+                triggers.Add(schemaObject.Sql);
+                _triggerNames.Add(schemaObject.Name);
             }
-            else if (one.Type[0] != (byte)'i')
+            else if (schemaObject.Type[0] != (byte)'i')
             {
-                _names[one.Name] = new Named(one.Sql, one.Type[0] == (byte)'v');
+                _names[schemaObject.Name] = new Named(schemaObject.Sql, schemaObject.Type[0] == (byte)'v');
             }
         }
 
@@ -61,13 +64,13 @@ internal sealed class SchemaCosts
             }
         }
 
-        foreach (Named one in _names.Values)
+        foreach (Named named in _names.Values)
         {
-            SqlCost cost = Of(one, outerNesting: 0).Cost;
-            if (one.IsView || isExact)
+            SqlCost cost = Of(named, outerNesting: 0).Cost;
+            if (named.IsView || isExact)
             {
                 Worst = Math.Max(Worst, cost.Depth > SqlMeasure.DepthMax ? long.MaxValue : cost.Work);
-                Views = Math.Min(SqlCost.Max, Views + (one.IsView ? cost.Work : 0));
+                Views = Math.Min(SqlCost.Max, Views + (named.IsView ? cost.Work : 0));
             }
         }
     }
@@ -88,7 +91,7 @@ internal sealed class SchemaCosts
     internal long TextBytes { get; }
 
     /// <summary>
-    /// The length in bytes of the longest SQL definition. It bounds the length of any literal in a view, trigger or
+    /// The length in bytes of the longest SQL definition, which bounds the length of any literal in a view, trigger or
     /// default.
     /// </summary>
     internal int LongestText { get; }
@@ -108,9 +111,9 @@ internal sealed class SchemaCosts
     /// <summary>Returns the cost of referencing a table or view.</summary>
     internal SqlCost Of(ReadOnlySpan<byte> name) => Find(name).Cost;
 
-    /// <summary>What it costs to mention a table or a view, and its columns.</summary>
+    /// <summary>Returns the cost of referencing a table or view, along with the sizes of its columns.</summary>
     /// <param name="name">The table or view.</param>
-    /// <param name="outerNesting">How many levels of subqueries are open where it is mentioned.</param>
+    /// <param name="outerNesting">The subquery nesting depth at the reference.</param>
     internal Relation Find(ReadOnlySpan<byte> name, int outerNesting = 0) =>
         _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found)
             ? Of(found, outerNesting)
@@ -124,7 +127,7 @@ internal sealed class SchemaCosts
     internal bool IsViewOrTrigger(ReadOnlySpan<byte> name) =>
         !name.IsEmpty && (IsView(name) || _triggerNames.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name));
 
-    /// <summary>Returns the cost that a table's triggers add to a statement that writes to it.</summary>
+    /// <summary>Returns the cost that a table's triggers add to a statement that writes to the table.</summary>
     internal SqlCost OfTriggers(ReadOnlySpan<byte> table)
     {
         if (!_triggers.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(table, out List<byte[]>? triggers))

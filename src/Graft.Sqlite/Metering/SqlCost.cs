@@ -3,14 +3,14 @@ namespace Graft.Sqlite;
 /// <summary>The cost of compiling a piece of SQL, estimated from its text and the schema.</summary>
 /// <param name="Work">The cost in steps that would take about as long to run.</param>
 /// <param name="Words">
-/// The number of words, including those of the referenced views and tables. It bounds the number of values held at
-/// once.
+/// The number of words (tokens), including those of the referenced views and tables. This bounds the number of values
+/// held at once.
 /// </param>
 /// <param name="Tables">The number of tables joined.</param>
 /// <param name="Depth">The nesting depth of views and common table expressions.</param>
 /// <param name="Longest">
-/// The length of the longest literal in bytes. For a CREATE statement it is the whole length, because the text is
-/// stored.
+/// The length of the longest literal in bytes. For a CREATE statement, the length of the whole statement, because the
+/// text is stored.
 /// </param>
 internal readonly record struct SqlCost(long Work, long Words, int Tables, int Depth, int Longest)
 {
@@ -26,13 +26,13 @@ internal readonly record struct SqlCost(long Work, long Words, int Tables, int D
     /// <summary>Marks a statement that would take SQLite practically forever to compile.</summary>
     internal static readonly SqlCost Endless = new(Max, 0, 1, 0, 0);
 
-    /// <summary>A table whose generated columns depend on each other too deeply for SQLite to compile.</summary>
+    /// <summary>Marks a table whose generated columns depend on each other too deeply for SQLite to compile.</summary>
     internal static readonly SqlCost DeepColumns = new(Max, 0, 1, 100 * SqlMeasure.DepthMax, 0);
 
     /// <summary>The frames of the triggers that a statement fires; null if their memory isn't limited.</summary>
     internal TriggerFrames? Frames { get; init; }
 
-    /// <summary>The lowest limit on values that the statement runs with, in bytes, whatever its level.</summary>
+    /// <summary>The minimum value length limit, in bytes, that the statement runs with at any level.</summary>
     internal int MinValueBytes { get; init; }
 
     /// <summary>Combines this cost with that of another piece at the same nesting level.</summary>

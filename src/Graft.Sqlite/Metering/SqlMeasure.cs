@@ -7,7 +7,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// SQLite expands a view or common table expression at every reference. Thirty short ones that each reference the
-/// previous one twice expand to a billion copies. That cannot be interrupted, and none of SQLite's limits prevents it.
+/// previous one twice expand to a billion copies. The expansion cannot be interrupted, and none of SQLite's limits
+/// applies.
 /// </remarks>
 /// <param name="isExact">
 /// Whether to tokenize and resolve names exactly as SQLite does (<see cref="SqlRules.ReadsAsSqlite"/>).
@@ -17,7 +18,7 @@ internal sealed class SqlMeasure(bool isExact = false)
     /// <summary>The maximum nesting depth. Deeper nesting overflows the stack on which SQLite compiles.</summary>
     internal const int DepthMax = 1_000;
 
-    /// <summary>The most levels of subqueries in a chain of views, all views together.</summary>
+    /// <summary>The maximum total nesting depth of subqueries across a chain of views.</summary>
     internal const int NestingMax = 5_000;
 
     // Far above TablesMax, and low enough that sums can't overflow.
@@ -73,7 +74,7 @@ internal sealed class SqlMeasure(bool isExact = false)
     }
 
     /// <summary>
-    /// Returns the length of the first statement including its semicolon, or the length of the whole text if the
+    /// Returns the length of the first statement including the semicolon, or the length of the whole text if the
     /// statement is unterminated.
     /// </summary>
     /// <param name="sql">The SQL text.</param>
@@ -88,8 +89,8 @@ internal sealed class SqlMeasure(bool isExact = false)
         _tokens.Read(sql);
         isEmpty = _tokens.Count == 0;
         int length = _tokens.Length;
-        bool makes = Is(sql, FirstWord(sql), "CREATE"u8) && CreatesTrigger(sql);
-        for (bool isOpen = makes; isOpen && length < sql.Length; length += _tokens.Length)
+        bool isTrigger = Is(sql, FirstWord(sql), "CREATE"u8) && CreatesTrigger(sql);
+        for (bool isOpen = isTrigger; isOpen && length < sql.Length; length += _tokens.Length)
         {
             _tokens.Read(sql[length..]);
             isOpen = !Is(sql[length..], 0, "END"u8);
@@ -137,7 +138,7 @@ internal sealed class SqlMeasure(bool isExact = false)
 
     // SQLite resolves a new table's generated columns once, to detect circular references (sqlite3EndTable in build.c).
     private static SqlCost OfNewTable(ReadOnlySpan<byte> sql, SchemaCosts schema) =>
-        CreatedObject(sql) is { } made && made.Type[0] == (byte)'t'
+        CreatedObject(sql) is { } created && created.Type[0] == (byte)'t'
             ? GeneratedColumns.Find(sql, columns: 0, schema).Cost
             : default;
 
@@ -186,7 +187,7 @@ internal sealed class SqlMeasure(bool isExact = false)
             (cost, definitions) = (Range(sql, schema, 0, _tokens.Count), _bodies.Count);
         }
 
-        if (SetsRowBesideFrom(sql))
+        if (SetsRowValueWithFrom(sql))
         {
             cost = cost.With(SqlCost.Fatal);
         }
@@ -198,8 +199,8 @@ internal sealed class SqlMeasure(bool isExact = false)
         };
     }
 
-    // A literal row is about as long as its SQL text. Without this, a row made of several strings would be found too
-    // long for its level only when written, forcing a retry of the whole entry.
+    // A literal row is about as long as its SQL text. Without this estimate, a row made of several strings would be
+    // found to exceed the level's length limit only when written, forcing a retry of the whole entry.
     private int LongestRow(ReadOnlySpan<byte> sql)
     {
         int longest = 0;
@@ -224,9 +225,9 @@ internal sealed class SqlMeasure(bool isExact = false)
         return longest;
     }
 
-    // Detects UPDATE … SET (a, b)=(SELECT …) FROM …. With a compound SELECT in that FROM, SQLite 3.35 may crash when it
-    // runs.
-    private bool SetsRowBesideFrom(ReadOnlySpan<byte> sql)
+    // Detects UPDATE … SET (a, b)=(SELECT …) FROM …. With a compound SELECT in that FROM, SQLite 3.35 may crash while
+    // running the statement.
+    private bool SetsRowValueWithFrom(ReadOnlySpan<byte> sql)
     {
         bool updates = false,
             sets = false,
@@ -394,9 +395,9 @@ internal sealed class SqlMeasure(bool isExact = false)
                     cost = cost with { Work = cost.Work + Join(clause.Tables) };
                     if (clause.IsTable)
                     {
-                        Clause around = _clauses[^1];
-                        long joined = around.Tables + Math.Max(0L, clause.Tables - 1);
-                        _clauses[^1] = around with { Tables = (int)Math.Min(CountedTablesMax, joined) };
+                        Clause enclosing = _clauses[^1];
+                        long joined = enclosing.Tables + Math.Max(0L, clause.Tables - 1);
+                        _clauses[^1] = enclosing with { Tables = (int)Math.Min(CountedTablesMax, joined) };
                     }
 
                     break;
@@ -498,9 +499,9 @@ internal sealed class SqlMeasure(bool isExact = false)
         int tables = 1;
         foreach (int body in definition.Bodies)
         {
-            SqlCost one = Range(sql, schema, body + 1, _tokens[body].Partner);
-            tables = Math.Max(tables, one.Tables);
-            cost = cost.With(one);
+            SqlCost bodyCost = Range(sql, schema, body + 1, _tokens[body].Partner);
+            tables = Math.Max(tables, bodyCost.Tables);
+            cost = cost.With(bodyCost);
         }
 
         _nesting--;

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Graft.Sqlite;
 
-/// <summary>Normalizes a statement's SQL by removing its values, so that its executions can be aggregated.</summary>
+/// <summary>Normalizes a statement's SQL by removing literal values, so that executions can be aggregated.</summary>
 internal static partial class StatementShape
 {
     /// <summary>Replaces each literal with <c>?</c>, collapses whitespace and removes comments.</summary>
@@ -62,7 +62,8 @@ internal static partial class StatementShape
         }
     }
 
-    private static bool IsWord(char each) => char.IsLetterOrDigit(each) || each is '_' or '$' or '@' or ':';
+    private static bool IsWord(char character) =>
+        char.IsLetterOrDigit(character) || character is '_' or '$' or '@' or ':';
 
     private static bool IsOfNumber(string sql, int at) =>
         sql[at] == '.' || (sql[at] is '+' or '-' && sql[at - 1] is 'e' or 'E');

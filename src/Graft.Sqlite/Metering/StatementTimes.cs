@@ -9,14 +9,14 @@ namespace Graft.Sqlite;
 /// read, or on another thread once enough have accumulated. Nothing here affects a statement.
 /// </remarks>
 /// <param name="time">The clock.</param>
-/// <param name="later">Schedules background work. The default is the thread pool.</param>
-internal sealed class StatementTimes(TimeProvider time, Action<Action>? later = null)
+/// <param name="schedule">Schedules background work. The default is the thread pool.</param>
+internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule = null)
 {
     private const int TextBytesMax = 4096;
     private const int TextsMax = 4096;
     private const int CostsMax = 500;
     private const int WaitingMax = 500;
-    private const int SortedAt = WaitingMax / 5;
+    private const int ProcessThreshold = WaitingMax / 5;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(uint, int), Cost> _byText = [];
@@ -34,7 +34,7 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? later = 
         TimeSpan elapsed = time.GetElapsedTime(began);
         ReadOnlySpan<byte> text = sql.Length > TextBytesMax ? sql[..TextBytesMax] : sql;
         (uint, int) key = (Crc32C.Of(text), sql.Length);
-        bool areMany = false;
+        bool shouldProcess = false;
         lock (_gate)
         {
             if (_byText.TryGetValue(key, out Cost? cost))
@@ -44,7 +44,7 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? later = 
             else if (_waiting.Count < WaitingMax)
             {
                 _waiting.Add(new Run(key, text.ToArray(), elapsed, rows, isWrite, time.GetUtcNow()));
-                areMany = _waiting.Count == SortedAt;
+                shouldProcess = _waiting.Count == ProcessThreshold;
             }
             else
             {
@@ -52,15 +52,15 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? later = 
             }
         }
 
-        if (areMany)
+        if (shouldProcess)
         {
-            (later ?? OnThreadPool)(ProcessPending);
+            (schedule ?? OnThreadPool)(ProcessPending);
         }
     }
 
 #pragma warning disable RS0030 // Simulations record no timings.
     private static void OnThreadPool(Action work) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static sort => sort(), work, preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(static action => action(), work, preferLocal: false);
 #pragma warning restore RS0030
 
     /// <summary>Normalizes the pending texts and adds them to the statistics.</summary>

@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 
 /// <summary>A place in SQL that changes rows of a table, and may therefore fire triggers.</summary>
 /// <param name="Table">The table's folded name.</param>
-/// <param name="Operation">What it does.</param>
-/// <param name="Replaces">Conflicts are resolved by <c>REPLACE</c>, which deletes rows.</param>
+/// <param name="Operation">The kind of change.</param>
+/// <param name="Replaces">Whether conflicts are resolved by <c>REPLACE</c>, which deletes rows.</param>
 internal readonly record struct TableWrite(string Table, RowOperation Operation, bool Replaces = false)
 {
     /// <summary>Finds the writes in a statement, or in the body of a trigger.</summary>
@@ -28,14 +28,14 @@ internal readonly record struct TableWrite(string Table, RowOperation Operation,
         return writes;
     }
 
-    /// <summary>The operation that a token names; null if it is another token.</summary>
+    /// <summary>Returns the operation that a token names; null for any other token.</summary>
     internal static RowOperation? OperationAt(ReadOnlySpan<byte> sql, SqlTokens tokens, int at) =>
         tokens.Is(sql, at, "INSERT"u8) ? RowOperation.Insert
         : tokens.Is(sql, at, "UPDATE"u8) ? RowOperation.Update
         : tokens.Is(sql, at, "DELETE"u8) ? RowOperation.Delete
         : null;
 
-    /// <summary>The folded name of the table at a token, without its schema and its quotes.</summary>
+    /// <summary>Returns the folded name of the table at a token, without the schema name and quotes.</summary>
     internal static string NameAt(ReadOnlySpan<byte> sql, SqlTokens tokens, int at)
     {
         at += tokens.Is(sql, at + 1, "."u8) ? 2 : 0;

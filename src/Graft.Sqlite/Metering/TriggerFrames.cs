@@ -4,16 +4,19 @@ namespace Graft.Sqlite;
 /// An upper bound on the values that a statement's triggers hold, by nesting depth (docs/internals/sqlite.md, C2).
 /// </summary>
 /// <param name="wordsByDepth">
-/// For each depth from 1, the words of all frames up to that depth, including those of the statement itself.
+/// For each depth from 1, the size in words (<see cref="SqlCost.Words"/>) of all frames up to that depth, including the
+/// statement itself.
 /// </param>
-/// <param name="isComplete">The triggers can't be nested deeper than the list is long.</param>
-/// <param name="distinctWords">The words of one frame of each trigger.</param>
+/// <param name="isComplete">Whether the list covers every depth that the triggers can reach.</param>
+/// <param name="distinctWords">The total size in words of one frame per trigger.</param>
 internal sealed class TriggerFrames(IReadOnlyList<long> wordsByDepth, bool isComplete, long distinctWords)
 {
     /// <summary>The depth limit of every connection.</summary>
     internal const int DepthMax = 1_000;
 
-    /// <summary>The limit on values leaves room for up to this many frames of each trigger.</summary>
+    /// <summary>
+    /// The value length limit is chosen so that up to this many frames of each trigger fit in memory.
+    /// </summary>
     internal const int ReservedFrames = 4;
 
     // An estimate that covers a register (struct Mem in SQLite's vdbeInt.h) and a share of the frame's header.
@@ -22,11 +25,11 @@ internal sealed class TriggerFrames(IReadOnlyList<long> wordsByDepth, bool isCom
     /// <summary>The words of all frames; <see cref="long.MaxValue"/> if the triggers can be nested further.</summary>
     internal long TotalWords => isComplete ? wordsByDepth[^1] : long.MaxValue;
 
-    /// <summary>The words that the limit on values must leave room for, besides those of the statement.</summary>
+    /// <summary>The words that the value length limit must allow for, in addition to the statement's own.</summary>
     internal long ReservedWords => ReservedFrames * distinctWords;
 
-    /// <summary>The greatest nesting depth at which the frames fit the memory of a statement.</summary>
-    /// <param name="valueBytes">The limit on values.</param>
+    /// <summary>Returns the greatest nesting depth at which the frames fit within a statement's memory limit.</summary>
+    /// <param name="valueBytes">The value length limit.</param>
     internal int DepthFor(int valueBytes)
     {
         long words = EntryMeter.MemoryBytes / Math.Max(1, valueBytes);
@@ -44,15 +47,17 @@ internal sealed class TriggerFrames(IReadOnlyList<long> wordsByDepth, bool isCom
         return depth;
     }
 
-    /// <summary>How many words the frames that a statement enters may have in total, at any depth.</summary>
-    /// <param name="valueBytes">The limit on values.</param>
+    /// <summary>
+    /// Returns the total words that the frames entered by a statement may have without a depth restriction.
+    /// </summary>
+    /// <param name="valueBytes">The value length limit.</param>
     internal static long UnrestrictedWords(int valueBytes) => EntryMeter.MemoryBytes / 2 / Math.Max(1, valueBytes);
 
     /// <summary>
-    /// How many steps a statement may take at any depth. A step creates one value or one frame, so these steps
-    /// allocate at most half the memory of a statement.
+    /// Returns the number of steps that a statement may take without a depth restriction. A step creates one value or
+    /// one frame, so these steps allocate at most half of a statement's memory limit.
     /// </summary>
-    /// <param name="valueBytes">The limit on values.</param>
+    /// <param name="valueBytes">The value length limit.</param>
     internal long UnrestrictedSteps(int valueBytes) =>
         EntryMeter.MemoryBytes / 2 / Math.Max(valueBytes, distinctWords * RegisterBytes);
 }

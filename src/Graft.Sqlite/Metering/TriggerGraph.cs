@@ -2,11 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Graft.Sqlite;
 
-/// <summary>Which triggers and foreign key actions of a schema can fire each other. Not thread-safe.</summary>
+/// <summary>
+/// The graph of which triggers and foreign key actions in a schema can fire each other. Not thread-safe.
+/// </summary>
 /// <remarks>
-/// SQLite runs each of them as a subprogram with a frame of registers. Every call site allocates its own frame, and
-/// keeps it with its last values until the statement ends (OP_Program in SQLite's vdbe.c). So a statement holds one
-/// frame for each path through this graph, and not only for the path that is running.
+/// SQLite runs each trigger or action as a subprogram with a frame of registers. Every call site allocates a separate
+/// frame, which keeps its last values until the statement ends (OP_Program in SQLite's vdbe.c). So a statement holds
+/// one frame for each path through this graph, and not only for the path that is running.
 /// </remarks>
 internal sealed class TriggerGraph
 {
@@ -18,24 +20,24 @@ internal sealed class TriggerGraph
     private readonly SqlMeasure _measure = new(isExact: true);
     private readonly SchemaCosts _costs;
 
-    /// <summary>Reads a schema.</summary>
+    /// <summary>Builds the graph for a schema.</summary>
     internal TriggerGraph(IReadOnlyList<SchemaObject> objects, SchemaCosts costs)
     {
         _costs = costs;
-        foreach (SchemaObject one in objects)
+        foreach (SchemaObject schemaObject in objects)
         {
-            string table = NameText.Fold(NameText.Of(one.Table));
-            if (one.Type.AsSpan().SequenceEqual("trigger"u8))
+            string table = NameText.Fold(NameText.Of(schemaObject.Table));
+            if (schemaObject.Type.AsSpan().SequenceEqual("trigger"u8))
             {
-                AddTrigger(NameText.Fold(NameText.Of(one.Name)), table, one.Sql);
+                AddTrigger(NameText.Fold(NameText.Of(schemaObject.Name)), table, schemaObject.Sql);
             }
-            else if (one.Type.AsSpan().SequenceEqual("table"u8))
+            else if (schemaObject.Type.AsSpan().SequenceEqual("table"u8))
             {
-                AddTable(table, one.Sql);
+                AddTable(table, schemaObject.Sql);
             }
             else if (
-                one.Type.AsSpan().SequenceEqual("index"u8)
-                && (one.Sql.Length == 0 || OwnNames.BeginsWith(one.Sql, "CREATE UNIQUE"u8))
+                schemaObject.Type.AsSpan().SequenceEqual("index"u8)
+                && (schemaObject.Sql.Length == 0 || OwnNames.BeginsWith(schemaObject.Sql, "CREATE UNIQUE"u8))
             )
             {
                 _uniqueKeys[table] = _uniqueKeys.GetValueOrDefault(table) + 1;
@@ -43,12 +45,14 @@ internal sealed class TriggerGraph
         }
     }
 
-    /// <summary>Counts the frames of a statement, one depth after the other.</summary>
+    /// <summary>Counts the frames of a statement at each nesting depth.</summary>
     /// <param name="sql">The statement.</param>
-    /// <param name="ownWords">The words of the statement without its triggers.</param>
-    /// <param name="compiled">The writes that SQLite has compiled for it. No other write is followed.</param>
+    /// <param name="ownWords">The words of the statement, excluding triggers.</param>
+    /// <param name="compiled">
+    /// The writes that SQLite compiled for the statement. Foreign key actions for other writes are ignored.
+    /// </param>
     /// <param name="isRecursive">Whether <c>PRAGMA recursive_triggers</c> is on.</param>
-    /// <returns>Null if it fires nothing.</returns>
+    /// <returns>Null if the statement fires no trigger or foreign key action.</returns>
     internal TriggerFrames? FramesOf(
         ReadOnlySpan<byte> sql,
         long ownWords,
@@ -137,7 +141,7 @@ internal sealed class TriggerGraph
     private static void Add<T>(Dictionary<T, long> counts, T key, long count)
         where T : notnull => counts[key] = Math.Min(SqlCost.Max, counts.GetValueOrDefault(key) + count);
 
-    // Replaces the frames by those that the writes call.
+    // Replaces the contents of frames with the subprograms that the writes fire.
     private void Fire(
         Dictionary<TableWrite, long> writes,
         Dictionary<(Subprogram, bool), long> frames,
@@ -157,7 +161,7 @@ internal sealed class TriggerGraph
                 continue;
             }
 
-            // REPLACE has a call site for the rowid and for each unique index. It fires delete triggers only if
+            // REPLACE has a call site for the rowid and for each unique index, and fires delete triggers only if
             // triggers are recursive (https://sqlite.org/lang_conflict.html).
             foreach (Subprogram program in FiredBy(write.Table, RowOperation.Delete))
             {
@@ -172,12 +176,13 @@ internal sealed class TriggerGraph
     private ReadOnlySpan<Subprogram> FiredBy(string table, RowOperation operation) =>
         CollectionsMarshal.AsSpan(_fired.GetValueOrDefault((table, operation)));
 
-    // A foreign key action computes no values. It only holds parts of stored rows.
+    // A foreign key action computes no values, and only holds parts of stored rows.
     private long WordsOf(Subprogram program) => program.Sql is null ? 1 : _measure.All(program.Sql, _costs).Words;
 
     private void AddTrigger(string name, string table, byte[] sql)
     {
-        // The first of the three reserved words is the event. In the body, it would be taken for a write.
+        // The first INSERT, UPDATE or DELETE is the trigger's event. Search for writes only after that keyword, so that
+        // the event isn't mistaken for a write.
         _tokens.Read(sql);
         for (int at = 0; at < _tokens.Count; at++)
         {

@@ -17,16 +17,17 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal static unsafe class CallbackGuard
 {
-    // Part of a replicated result, so it can't contain the exception's message, which depends on the .NET version.
+    // This text is part of a replicated result and must not contain the exception's message, which depends on the .NET
+    // version.
     private static ReadOnlySpan<byte> FunctionError =>
         "a SQL function failed on these arguments because of an internal error in Graft; please report the statement"u8;
 
-    /// <summary>Reports an exception as a failure of this node. It never becomes a replicated result.</summary>
+    /// <summary>Reports an exception as a failure of this node, never as a replicated result.</summary>
     internal static void Fail(Exception exception) => LocalTime.CurrentConnection?.RecordCallbackFailure(exception);
 
     /// <inheritdoc cref="Fail(Exception)"/>
     /// <param name="exception">The exception.</param>
-    /// <param name="result">The value that tells SQLite that the callback failed.</param>
+    /// <param name="result">The return value that signals the callback's failure to SQLite.</param>
     /// <returns><paramref name="result"/>.</returns>
     internal static int Fail(Exception exception, int result)
     {
@@ -39,7 +40,7 @@ internal static unsafe class CallbackGuard
     /// while no statement is running.
     /// </summary>
     /// <param name="exception">The exception.</param>
-    /// <param name="result">The value that tells SQLite that the callback failed.</param>
+    /// <param name="result">The return value that signals the callback's failure to SQLite.</param>
     /// <param name="owner">The <see cref="GCHandle"/> of an <see cref="ICallbackOwner"/>.</param>
     /// <returns><paramref name="result"/>.</returns>
     internal static int Fail(Exception exception, int result, nint owner)
@@ -57,8 +58,8 @@ internal static unsafe class CallbackGuard
         exception is OutOfMemoryException ? Fail(exception, code) : code;
 
     /// <summary>
-    /// Fails the statement that called a SQL function. If the function's arguments caused the exception, every node
-    /// throws it, and the error is the statement's result. Otherwise it is a failure of this node.
+    /// Fails the statement that called a SQL function. An exception caused by the function's arguments occurs on every
+    /// node, so the error is the statement's result. Any other exception is a failure of this node.
     /// </summary>
     /// <param name="exception">The exception.</param>
     /// <param name="context">The <c>sqlite3_context</c> of the call.</param>
@@ -82,7 +83,7 @@ internal static unsafe class CallbackGuard
             }
         }
 
-        // The result of a query isn't replicated, so any exception may become its error.
+        // The result of a query isn't replicated, so any exception may be reported as the query's error.
         if (exception is SqliteException || !(connection.IsQueryOnly || IsCausedByInput(exception)))
         {
             connection.RecordCallbackFailure(exception);

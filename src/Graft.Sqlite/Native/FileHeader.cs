@@ -8,10 +8,10 @@ namespace Graft.Sqlite;
 [StructLayout(LayoutKind.Sequential)]
 internal unsafe struct FileHeader
 {
-    /// <summary>The offset of the underlying file object. It is a multiple of 8 for alignment.</summary>
+    /// <summary>The offset of the underlying file object, a multiple of 8 for alignment.</summary>
     internal const int Size = 40;
 
-    /// <summary>SQLite's own field. It is the only field that we access in the underlying VFS's file object.</summary>
+    /// <summary>SQLite's own field, and the only one that we access in the underlying VFS's file object.</summary>
     internal FileMethods* Methods;
 
     /// <summary>A handle to the <see cref="SqliteVfs"/> or the <see cref="DiskVfsFile"/>.</summary>

@@ -28,29 +28,29 @@ internal static unsafe class LocalTime
         {
             long second = sizeof(nint) == sizeof(long) ? *(long*)time : *(int*)time;
             DateTimeOffset at;
-            bool isSummer = false;
+            bool isDaylightSaving = false;
             if (CurrentConnection is { } connection)
             {
                 connection.HasUsedLocalTime = true;
-                if (connection.TimeZone is not { } agreed)
+                if (connection.TimeZone is not { } timeZone)
                 {
                     return 1;
                 }
 
                 // SQLite ignores the daylight saving flag.
-                at = DateTimeOffset.FromUnixTimeSeconds(second + agreed.OffsetAt(second));
+                at = DateTimeOffset.FromUnixTimeSeconds(second + timeZone.OffsetAt(second));
             }
             else
             {
 #pragma warning disable RS0030 // The caller is not one of Graft's databases.
                 at = TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeSeconds(second), TimeZoneInfo.Local);
-                isSummer = TimeZoneInfo.Local.IsDaylightSavingTime(at);
+                isDaylightSaving = TimeZoneInfo.Local.IsDaylightSavingTime(at);
 #pragma warning restore RS0030
             }
 
             (parts[0], parts[1], parts[2]) = (at.Second, at.Minute, at.Hour);
             (parts[3], parts[4], parts[5]) = (at.Day, at.Month - 1, at.Year - 1900);
-            (parts[6], parts[7], parts[8]) = ((int)at.DayOfWeek, at.DayOfYear - 1, isSummer ? 1 : 0);
+            (parts[6], parts[7], parts[8]) = ((int)at.DayOfWeek, at.DayOfYear - 1, isDaylightSaving ? 1 : 0);
             return 0;
         }
         catch (Exception exception)

@@ -24,9 +24,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
     private SqliteConnection(
         SqliteLibrary library,
         nint handle,
-        Func<string?, SqliteConnection> openBeside,
+        Func<string?, SqliteConnection> openAnother,
         Action? closed
-    ) => (Library, _handle, _openAnother, _closed) = (library, handle, openBeside, closed);
+    ) => (Library, _handle, _openAnother, _closed) = (library, handle, openAnother, closed);
 
     internal SqliteLibrary Library { get; }
 
@@ -40,10 +40,12 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>Whether a statement has used local time.</summary>
     internal bool HasUsedLocalTime { get; set; }
 
-    /// <summary>The connection only runs queries, so none of its results is replicated.</summary>
+    /// <summary>Whether the connection only runs queries, whose results are never replicated.</summary>
     internal bool IsQueryOnly { get; set; }
 
-    /// <summary>A callback has thrown during the current call to SQLite (see <see cref="CallbackGuard"/>).</summary>
+    /// <summary>
+    /// Whether a callback has thrown during the current call to SQLite (see <see cref="CallbackGuard"/>).
+    /// </summary>
     internal bool HasCallbackFailure => _callbackFailure is not null;
 
     /// <summary>SQLite's error message for the last failed call.</summary>
@@ -63,7 +65,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <param name="flags">The open flags.</param>
     /// <param name="vfs">The name of a VFS; null for the default.</param>
     /// <param name="closed">Called after the connection is closed.</param>
-    /// <exception cref="SqliteException">The file could not be opened. The message names it.</exception>
+    /// <exception cref="SqliteException">The file could not be opened. The message includes the path.</exception>
     internal static SqliteConnection Open(
         SqliteLibrary library,
         string path,
@@ -76,20 +78,20 @@ internal sealed unsafe class SqliteConnection : IDisposable
         int code;
         fixed (
             byte* name = SqliteLibrary.Terminated(path),
-                system = vfs is null ? null : SqliteLibrary.Terminated(vfs)
+                vfsName = vfs is null ? null : SqliteLibrary.Terminated(vfs)
         )
         {
-            code = library.OpenV2(name, &handle, (int)flags, system);
+            code = library.OpenV2(name, &handle, (int)flags, vfsName);
         }
 
         if (code != ResultCode.Ok)
         {
-            string why =
+            string reason =
                 handle == 0
                     ? SqliteLibrary.Text(library.ErrorText(code))
                     : SqliteLibrary.Text(library.ErrorMessage(handle));
             library.CloseV2(handle);
-            throw new SqliteException(code, $"SQLite couldn't open '{path}': {why}.");
+            throw new SqliteException(code, $"SQLite couldn't open '{path}': {reason}.");
         }
 
         library.ExtendedResultCodes(handle, 1);
@@ -124,12 +126,12 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>
     /// Runs a function on a second connection to the same file, which is allowed to edit the schema directly.
     /// </summary>
-    /// <param name="ask">
-    /// Uses the second connection until it returns. That connection sees the committed state and does not wait for
-    /// other processes' locks.
+    /// <param name="operation">
+    /// The function to run. The second connection stays open until the function returns, sees the committed state, and
+    /// does not wait for other processes' locks.
     /// </param>
     /// <exception cref="SqliteException">The file could not be reopened, or the function failed.</exception>
-    internal T WithSecond<T>(Func<SqliteConnection, T> ask)
+    internal T WithSecond<T>(Func<SqliteConnection, T> operation)
     {
         using SqliteConnection second = _openAnother(null);
         second.TimeZone = TimeZone;
@@ -139,7 +141,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
         SetSecond(second);
         try
         {
-            return ask(second);
+            return operation(second);
         }
         finally
         {
@@ -203,7 +205,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>Prepares the first statement of an SQL text.</summary>
     /// <param name="sql">UTF-8 with no NUL except at the end (<see cref="SqliteLibrary.Preparable"/>).</param>
     /// <param name="keep">Whether the statement will be reused often.</param>
-    /// <param name="statement">The statement; null if it consists only of whitespace and comments.</param>
+    /// <param name="statement">The statement; null if the text consists only of whitespace and comments.</param>
     /// <param name="used">The number of bytes consumed.</param>
     /// <returns>The SQLite result code. <see cref="Message"/> has the error message.</returns>
     /// <exception cref="SqliteException">A callback failed for a reason that is local to this node.</exception>
@@ -234,15 +236,15 @@ internal sealed unsafe class SqliteConnection : IDisposable
     }
 
     /// <summary>Prepares one of Graft's own statements.</summary>
-    /// <exception cref="SqliteException">SQLite rejected it.</exception>
+    /// <exception cref="SqliteException">SQLite rejected the statement.</exception>
     internal SqliteStatement Prepare(string sql)
     {
         int code = TryPrepare(NameText.Bytes(sql), keep: true, out SqliteStatement? statement, out _);
         return code == ResultCode.Ok && statement is not null ? statement : throw Failed(code);
     }
 
-    /// <summary>Prepares a statement of our own that may not fit the client's schema.</summary>
-    /// <returns>Null if it doesn't fit; <see cref="Message"/> then has the reason.</returns>
+    /// <summary>Prepares one of Graft's own statements that may be invalid for the client's schema.</summary>
+    /// <returns>Null if the statement is invalid; <see cref="Message"/> then has the reason.</returns>
     /// <exception cref="SqliteException">SQLite failed for another reason.</exception>
     internal SqliteStatement? PrepareIfValid(string sql)
     {

@@ -13,8 +13,8 @@ internal sealed class SqliteException(int code, string message, Exception? inner
     internal string? Statement { get; init; }
 
     /// <summary>
-    /// Whether a full-text index failed to flush its pending data. That depends only on its shadow tables, so it is the
-    /// same on every node.
+    /// Whether a full-text index failed to flush its pending data. Such a failure depends only on the index's shadow
+    /// tables, and so is the same on every node.
     /// </summary>
     internal bool IsOfIndex { get; init; }
 }

@@ -139,7 +139,9 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<int, long> MemoryHighwater;
     internal readonly delegate* unmanaged[Cdecl]<long, long> HardHeapLimit;
 
-    /// <summary>Null if the library was built with <c>SQLITE_OMIT_TRACE</c>, which its fingerprint includes.</summary>
+    /// <summary>
+    /// Null if the library was built with <c>SQLITE_OMIT_TRACE</c>. That option is part of the engine fingerprint.
+    /// </summary>
     internal readonly delegate* unmanaged[Cdecl]<
         nint,
         uint,
@@ -310,7 +312,8 @@ internal sealed unsafe class SqliteLibrary
         if (((delegate* unmanaged[Cdecl]<int>)Export("sqlite3_threadsafe"))() == 0)
         {
             throw new SqliteLibraryException(
-                $"SQLite {Version} at '{name}' was built without threads (SQLITE_THREADSAFE=0). Give one that was built with them."
+                $"SQLite {Version} at '{name}' was built without thread support (SQLITE_THREADSAFE=0). "
+                    + "Use a thread-safe build."
             );
         }
 
@@ -319,7 +322,8 @@ internal sealed unsafe class SqliteLibrary
     }
 
     /// <summary>
-    /// A handle through which callbacks find this object. It is never freed, because libraries are never unloaded.
+    /// A handle through which callbacks find this object. The handle is never freed, because libraries are never
+    /// unloaded.
     /// </summary>
     internal nint Reference { get; }
 
@@ -342,8 +346,8 @@ internal sealed unsafe class SqliteLibrary
     internal IReadOnlyList<string> CompileOptions { get; }
 
     /// <summary>
-    /// Loads a library, or returns it if it is already loaded. Libraries are never unloaded, because their thread-local
-    /// storage could not be freed.
+    /// Loads a library, or returns the instance that is already loaded. Libraries are never unloaded, because their
+    /// thread-local storage could not be freed.
     /// </summary>
     /// <param name="path">A path, or a name that the system loader resolves; null for the bundled library.</param>
     /// <exception cref="SqliteLibraryException">
@@ -363,12 +367,13 @@ internal sealed unsafe class SqliteLibrary
                 path is null ? LoadBundled()
                 : NativeLibrary.TryLoad(path, out nint found) ? found
                 : throw new SqliteLibraryException(
-                    $"No library of SQLite could be loaded from '{path}'. Give the path of a file such as libsqlite3.so.0, or none for the bundled one."
+                    $"Could not load a SQLite library from '{path}'. Specify the path of a file such as "
+                        + "libsqlite3.so.0, or omit the path to use the bundled library."
                 );
             var loaded = new SqliteLibrary(handle, name);
             if (loaded._testControl != 0 && loaded.VersionNumber >= FirstWithOwnLocalTime)
             {
-                // A dump that is loaded into a database outside the cluster must produce the same rows as inside it.
+                // Loading a dump must produce the same rows in a standalone database as in the cluster.
                 loaded.ReplaceLocalTime();
             }
 
@@ -429,11 +434,12 @@ internal sealed unsafe class SqliteLibrary
         if (_testControl == 0)
         {
             throw new SqliteLibraryException(
-                $"SQLite {Version} at '{Name}' has no test control, so local time couldn't be the same on all nodes. Give another."
+                $"SQLite {Version} at '{Name}' was built without sqlite3_test_control, which Graft needs to keep "
+                    + "local time the same on all nodes. Use a different build."
             );
         }
 
-        int how = VersionNumber >= FirstWithOwnLocalTime ? Replaced : Refused;
+        int mode = VersionNumber >= FirstWithOwnLocalTime ? Replaced : Refused;
         _ = StackVariadics
             ? (
                 (delegate* unmanaged[Cdecl]<
@@ -448,10 +454,10 @@ internal sealed unsafe class SqliteLibrary
                     long,
                     delegate* unmanaged[Cdecl]<void*, int*, int>,
                     int>)_testControl
-            )(LocalTimeFault, 0, 0, 0, 0, 0, 0, 0, how, &LocalTime.GetLocalTime)
+            )(LocalTimeFault, 0, 0, 0, 0, 0, 0, 0, mode, &LocalTime.GetLocalTime)
             : ((delegate* unmanaged[Cdecl]<int, int, delegate* unmanaged[Cdecl]<void*, int*, int>, int>)_testControl)(
                 LocalTimeFault,
-                how,
+                mode,
                 &LocalTime.GetLocalTime
             );
     }
@@ -505,7 +511,8 @@ internal sealed unsafe class SqliteLibrary
         NativeLibrary.TryLoad("e_sqlite3", typeof(SqliteLibrary).Assembly, null, out nint handle)
             ? handle
             : throw new SqliteLibraryException(
-                "The bundled library of SQLite (e_sqlite3) isn't beside the program. Publish for this platform, or name another library."
+                "Could not load the bundled SQLite library (e_sqlite3) from the application directory. "
+                    + "Publish the application for this platform, or specify another library."
             );
 
     private IEnumerable<string> ReadOptions()
@@ -533,7 +540,8 @@ internal sealed unsafe class SqliteLibrary
         NativeLibrary.TryGetExport(_handle, name, out nint address)
             ? address
             : throw new SqliteLibraryException(
-                $"'{Name}' has no function {name}: it isn't SQLite, or one that is too old or built without it."
+                $"'{Name}' does not export the function {name}. The library is not SQLite, is too old, or was built "
+                    + "without that function."
             );
 
     private nint OptionalExport(string name) =>

@@ -52,7 +52,7 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     /// <exception cref="SqliteException">A callback failed for a reason that is local to this node.</exception>
     internal int Step()
     {
-        // One of our SQL functions may run a statement inside another.
+        // Graft's SQL functions may run a nested statement, so restore the outer statement's connection afterwards.
         SqliteConnection? outside = LocalTime.CurrentConnection;
         LocalTime.CurrentConnection = connection;
         int code = _library.Step(_handle);
@@ -69,7 +69,7 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     /// <summary>Resets the statement and clears its bindings.</summary>
     internal void Reset()
     {
-        // Clearing the cache may finalize a client's statement while it is still being processed.
+        // Clearing the statement cache may finalize a client's statement that the caller is still processing.
         if (_handle == 0)
         {
             return;
@@ -89,9 +89,9 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
             return code == ResultCode.Row;
         }
 
-        SqliteException failed = connection.Failed(code);
+        SqliteException exception = connection.Failed(code);
         Reset();
-        throw failed;
+        throw exception;
     }
 
     /// <summary>Runs one of Graft's own statements to completion, discarding any rows.</summary>
@@ -167,7 +167,7 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     /// <summary>Returns the bytes of a string or blob in the current row, valid until the next step.</summary>
     internal ReadOnlySpan<byte> Bytes(int column)
     {
-        // Don't read a blob as text: that appends a NUL and may reallocate it.
+        // Don't read a blob as text: SQLite would append a NUL and might reallocate the buffer.
         byte* bytes =
             _library.ColumnType(_handle, column) == 4
                 ? _library.ColumnBlob(_handle, column)
@@ -208,18 +208,18 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     private int BindBytes(int position, ReadOnlySpan<byte> bytes, bool isText)
     {
         // A null pointer would bind NULL, so an empty value needs a valid address.
-        byte nothing = 0;
-        fixed (byte* some = bytes)
+        byte placeholder = 0;
+        fixed (byte* pinned = bytes)
         {
-            byte* place = bytes.IsEmpty ? &nothing : some;
+            byte* address = bytes.IsEmpty ? &placeholder : pinned;
             return ThrowIfOutOfMemory(
                 isText
-                    ? _library.BindText(_handle, position, place, bytes.Length, SqliteLibrary.Transient)
-                    : _library.BindBlob(_handle, position, place, bytes.Length, SqliteLibrary.Transient)
+                    ? _library.BindText(_handle, position, address, bytes.Length, SqliteLibrary.Transient)
+                    : _library.BindBlob(_handle, position, address, bytes.Length, SqliteLibrary.Transient)
             );
         }
     }
 
-    // If SQLite has no memory to copy a value, the value becomes NULL, and the statement would continue with that.
+    // If SQLite has no memory to copy a value, the value becomes NULL, and the statement would silently use that NULL.
     private int ThrowIfOutOfMemory(int code) => code == ResultCode.NoMemory ? throw connection.Failed(code) : code;
 }

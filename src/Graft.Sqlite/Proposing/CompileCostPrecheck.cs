@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Detects SQL that is too expensive to compile, for rule sets that do not detect it themselves
+/// Detects SQL that is too expensive to compile, for older rule sets that lack this check
 /// (<see cref="SqlRules.ReadsAsSqlite"/>). Thread-safe.
 /// </summary>
 /// <remarks>
@@ -10,7 +10,7 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed class CompileCostPrecheck
 {
-    // About half a second. Anything cheaper is left to the rule set.
+    // About half a second of compile time. Anything cheaper is left to the rule set.
     private const long WorkMin = 1_000_000;
     private const int CheapTextsMax = 1024;
     private const int CheapBytesMax = 4096;
@@ -24,7 +24,8 @@ internal sealed class CompileCostPrecheck
     private SchemaCosts _costs = SchemaCosts.Empty;
 
     /// <summary>
-    /// Returns the reason a command must not be proposed; null if it may be, or if it contains no SQL.
+    /// Returns the reason for rejecting a command before it is proposed; null if the command is acceptable or contains
+    /// no SQL.
     /// </summary>
     /// <param name="command">The command.</param>
     /// <param name="names">The current schema.</param>
@@ -38,7 +39,7 @@ internal sealed class CompileCostPrecheck
                 : TransactionCodec
                     .Read(body, out _)
                     .Select(call => call.Body.IsEmpty ? null : WhyNotCall(call.Body, names))
-                    .FirstOrDefault(static why => why is not null);
+                    .FirstOrDefault(static reason => reason is not null);
         }
         catch (SqlFormatException)
         {
@@ -92,10 +93,11 @@ internal sealed class CompileCostPrecheck
         }
     }
 
-    // A request may create a view and then use it.
+    // Returns the schema costs including the objects that the request creates, because a request may create a view and
+    // then query it.
     private SchemaCosts CostsWithin(SqlItemReader items, SchemaNames names)
     {
-        List<SchemaObject>? made = null;
+        List<SchemaObject>? objects = null;
         while (items.ReadItem())
         {
             // Most texts create nothing, so skip scanning them statement by statement.
@@ -103,16 +105,16 @@ internal sealed class CompileCostPrecheck
             while (!sql.IsEmpty)
             {
                 int length = StatementEnd.Find(sql, out _);
-                if (SqlMeasure.CreatedObject(sql[..length]) is { } one)
+                if (SqlMeasure.CreatedObject(sql[..length]) is { } created)
                 {
-                    made ??= [.. names.Objects];
-                    made.Add(one);
+                    objects ??= [.. names.Objects];
+                    objects.Add(created);
                 }
 
                 sql = sql[length..];
             }
         }
 
-        return made is null ? _costs : new SchemaCosts(made, isExact: true, isBounded: true);
+        return objects is null ? _costs : new SchemaCosts(objects, isExact: true, isBounded: true);
     }
 }

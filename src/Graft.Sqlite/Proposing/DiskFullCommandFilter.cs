@@ -11,8 +11,8 @@ internal static class DiskFullCommandFilter
 
     /// <summary>Whether a command may be appended to the log.</summary>
     /// <param name="command">The command.</param>
-    /// <param name="isDiskFull">Whether the disk is full. If it is not, only a <c>VACUUM</c> can lack space.</param>
-    /// <param name="space">The disk's free space; null if it is not monitored.</param>
+    /// <param name="isDiskFull">Whether the disk is full. Otherwise only a <c>VACUUM</c> can lack space.</param>
+    /// <param name="space">The disk's free space; null if free space is not monitored.</param>
     internal static bool Allows(ReadOnlyMemory<byte> command, bool isDiskFull, DiskSpace? space)
     {
         try
@@ -47,7 +47,7 @@ internal static class DiskFullCommandFilter
         return true;
     }
 
-    /// <summary>Whether every statement in an SQL text is a DELETE, a DROP, or makes no change of its own.</summary>
+    /// <summary>Whether every statement in an SQL text is a DELETE, a DROP, a SELECT or transaction control.</summary>
     internal static bool FreesSpace(ReadOnlySpan<byte> sql)
     {
         var tokens = new SqlTokens(isExact: true);

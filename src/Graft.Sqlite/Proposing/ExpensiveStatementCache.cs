@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Remembers which SQL texts took many steps when they last ran on this node. It never affects an entry's result.
-/// Thread-safe.
+/// Remembers which SQL texts took many steps when they last ran on this node. The cache never affects an entry's
+/// result. Thread-safe.
 /// </summary>
 internal sealed class ExpensiveStatementCache
 {
@@ -20,7 +20,7 @@ internal sealed class ExpensiveStatementCache
     internal bool IsEmpty => _isEmpty;
 
     /// <summary>Records the cost of a request's statements.</summary>
-    /// <param name="body">The command without its kind.</param>
+    /// <param name="body">The command body, without the command kind.</param>
     /// <param name="steps">The number of steps they took.</param>
     internal void Record(ReadOnlyMemory<byte> body, long steps)
     {

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>Prepares a statement on a reader and returns its parameters and columns.</summary>
 internal static class Description
 {
-    // SQLite calls the progress handler while it reads the schema. This timeout is generous for that.
+    // SQLite calls the progress handler while loading the schema, so the timeout must leave ample time for the load.
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(10);
 
     /// <summary>Describes the first statement of an SQL text.</summary>
@@ -52,7 +52,7 @@ internal static class Description
                 }
 
                 return statement is null
-                    ? Refused(ResultCode.Misuse, "there is no statement in the text")
+                    ? Refused(ResultCode.Misuse, "the SQL text contains no statement")
                     : Of(statement);
             }
         }

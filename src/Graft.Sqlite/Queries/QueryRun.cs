@@ -13,15 +13,15 @@ internal static class QueryRun
     /// <summary>Runs a query.</summary>
     /// <param name="reader">A reader with an open transaction.</param>
     /// <param name="query">The query.</param>
-    /// <param name="give">
+    /// <param name="emit">
     /// Receives the chunks of a large result, each encoded as a complete result; null to return everything at the end.
     /// A chunk ends partway through a statement's rows, and the next one continues them.
     /// </param>
     /// <param name="spent">The time already used on an earlier reader that was preempted.</param>
     /// <param name="cancellation">Cancels the query.</param>
     /// <returns>
-    /// The encoded result or its last chunk; null if the query was preempted before it emitted anything and must be
-    /// restarted.
+    /// The encoded result, or the last chunk of a streamed one; null if the query was preempted before emitting
+    /// anything and must be restarted.
     /// </returns>
     /// <exception cref="SqlFormatException">The query is malformed.</exception>
     /// <exception cref="SqliteException">The database cannot be read.</exception>
@@ -29,7 +29,7 @@ internal static class QueryRun
     internal static ReadOnlyMemory<byte>? Run(
         Reader reader,
         ReaderQuery query,
-        Action<byte[], ReaderHooks>? give,
+        Action<byte[], ReaderHooks>? emit,
         TimeSpan spent,
         CancellationToken cancellation
     )
@@ -41,12 +41,12 @@ internal static class QueryRun
         {
             TimeMax = head.TimeMax < SqlQuery.TimeCeiling ? head.TimeMax : SqlQuery.TimeCeiling,
 
-            // A stream is never held in memory in full, so it needs no ceiling.
-            AnswerBytesMax = give is null
+            // A streamed result is never held in memory in full, so the size ceiling does not apply.
+            AnswerBytesMax = emit is null
                 ? Math.Min(head.AnswerBytesMax, SqlQuery.AnswerBytesCeiling)
                 : head.AnswerBytesMax,
         };
-        var state = new State(reader, head, give);
+        var state = new State(reader, head, emit);
         reader.Answer.Begin(head.AnswerBytesMax);
         reader.Hooks.Begin(head.TimeMax > spent ? head.TimeMax - spent : TimeSpan.Zero, cancellation);
         reader.Functions.Begin(
@@ -73,7 +73,7 @@ internal static class QueryRun
             }
 
             // Clients expect a result for every statement.
-            while (give is null && state.Ended && items.ReadItem())
+            while (emit is null && state.Ended && items.ReadItem())
             {
                 state.Item = items.Item;
                 state.Fail(state.RefusalCode, Refusals.NotAsked);
@@ -92,16 +92,16 @@ internal static class QueryRun
         }
 
         cancellation.ThrowIfCancellationRequested();
-        if (state.BeginsAgain)
+        if (state.MustRestart)
         {
             return null;
         }
 
         // Hide the step count from restricted accounts: rows that a view filters out take steps too.
         long steps = reader.Hooks.Authorizer.Rights is null ? state.Steps : 0;
-        return state.Refusal is not { } why ? reader.Answer.Release(steps)
-            : give is null ? reader.Answer.EndRefused(steps, state.RefusalCode, Encoding.UTF8.GetBytes(why))
-            : reader.Answer.Refuse(steps, state.RefusalCode, Encoding.UTF8.GetBytes(why));
+        return state.Refusal is not { } reason ? reader.Answer.Release(steps)
+            : emit is null ? reader.Answer.EndRefused(steps, state.RefusalCode, Encoding.UTF8.GetBytes(reason))
+            : reader.Answer.Refuse(steps, state.RefusalCode, Encoding.UTF8.GetBytes(reason));
     }
 
     private static void RunText(State state, ReadOnlySpan<byte> sql)
@@ -127,9 +127,9 @@ internal static class QueryRun
             return;
         }
 
-        if (UnmeteredCallDetector.WhyNot(sql, reader.Rules, isExact: true) is { } unpriced)
+        if (UnmeteredCallDetector.WhyNot(sql, reader.Rules, isExact: true) is { } unmeteredReason)
         {
-            state.Fail(ResultCode.Error, unpriced);
+            state.Fail(ResultCode.Error, unmeteredReason);
             return;
         }
 
@@ -240,9 +240,9 @@ internal static class QueryRun
         Reader reader = state.Reader;
         if (!reader.Binder.TryBind(statement))
         {
-            string why = reader.Binder.Message ?? reader.Connection.Message;
+            string reason = reader.Binder.Message ?? reader.Connection.Message;
             statement.Reset();
-            FailOrThrow(state, reader.Binder.Code, why);
+            FailOrThrow(state, reader.Binder.Code, reason);
             return;
         }
 
@@ -278,7 +278,7 @@ internal static class QueryRun
                 break;
             }
 
-            if (state.GivesPiece())
+            if (state.TryEmitChunk())
             {
                 mark = answer.Mark();
                 answer.BeginColumns(state.Item, statement, columns);
@@ -291,7 +291,7 @@ internal static class QueryRun
         string? limit = state.Head.IsTooMany(state.Rows)
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"the query has more than {state.Head.RowsMax} rows; ask for fewer, or allow more"
+                $"the query has more than {state.Head.RowsMax} rows; add a LIMIT clause, or raise the row limit"
             )
             : null;
         if (limit is null && code == ResultCode.Done)
@@ -329,7 +329,8 @@ internal static class QueryRun
     private static string TooLong(SqlQueryHead head) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"the answer would be longer than {head.AnswerBytesMax} bytes; ask for less, or allow more"
+            $"the answer would be longer than {head.AnswerBytesMax} bytes; "
+                + $"select less data, or raise the result size limit"
         );
 
     private static void Fail(State state, int code)
@@ -338,7 +339,7 @@ internal static class QueryRun
         (code, string message) = Refusals.Instead(code, reader.Connection.Message, reader.Hooks.Authorizer.Refusal);
         switch (ResultCode.Primary(code))
         {
-            // Preparing can be interrupted too, because it may have to read the schema.
+            // Preparing a statement can be interrupted too, because SQLite may have to read the schema.
             case ResultCode.Interrupt when reader.Hooks.WasPreempted:
                 state.GiveBack();
                 break;
@@ -349,7 +350,8 @@ internal static class QueryRun
                         ? Refusals.InTheWay
                         : string.Create(
                             CultureInfo.InvariantCulture,
-                            $"the query ran for longer than {state.Head.TimeMax.TotalSeconds:0.###} s; narrow it, or allow more"
+                            $"the query timed out after {state.Head.TimeMax.TotalSeconds:0.###} s; "
+                                + $"narrow the query, or raise the timeout"
                         )
                 );
                 break;
@@ -358,7 +360,8 @@ internal static class QueryRun
                 state.HasLostSnapshot = reader.Connection.IsAutocommit;
                 break;
 
-            // A query is not replicated, so it does not matter whether the limit was SQLite's or this node's.
+            // Queries are not replicated, so SQLite's allocation limit need not be distinguished from this node running
+            // out of memory.
             case ResultCode.NoMemory:
                 state.Refuse(ResultCode.TooBig, Refusals.LargeQuery);
                 state.HasLostSnapshot = reader.Connection.IsAutocommit;
@@ -382,9 +385,9 @@ internal static class QueryRun
         state.Fail(code, message);
     }
 
-    private sealed class State(Reader reader, SqlQueryHead head, Action<byte[], ReaderHooks>? give)
+    private sealed class State(Reader reader, SqlQueryHead head, Action<byte[], ReaderHooks>? emit)
     {
-        private long _given;
+        private long _emittedBytes;
 
         internal Reader Reader { get; } = reader;
 
@@ -401,8 +404,8 @@ internal static class QueryRun
         internal int RefusalCode { get; private set; }
 
         /// <summary>
-        /// Whether SQLite has rolled back the transaction, as it does after these errors (sqlite3VdbeHalt in
-        /// vdbeaux.c). Later statements would read a different snapshot.
+        /// Whether SQLite has rolled back the read transaction, which can happen after SQLITE_FULL or SQLITE_NOMEM
+        /// (sqlite3VdbeHalt in vdbeaux.c). Later statements would read a different snapshot.
         /// </summary>
         internal bool HasLostSnapshot { get; set; }
 
@@ -411,18 +414,18 @@ internal static class QueryRun
         /// result has hit a limit and its chunks cannot be retracted.
         /// </summary>
         internal bool Ended =>
-            Refusal is not null && (give is not null || HasLostSnapshot || RefusalCode == ResultCode.Interrupt);
+            Refusal is not null && (emit is not null || HasLostSnapshot || RefusalCode == ResultCode.Interrupt);
 
-        /// <summary>Whether the query was preempted before it emitted any of its result.</summary>
-        internal bool BeginsAgain { get; private set; }
+        /// <summary>Whether the query was preempted before emitting any chunk, and must be restarted.</summary>
+        internal bool MustRestart { get; private set; }
 
         /// <summary>
-        /// Emits the buffered result as a chunk if it is large enough, and starts the next one. The size limit applies
-        /// to all chunks combined.
+        /// Emits the buffered result as a chunk once the buffer is large enough, and starts the next chunk. The size
+        /// limit applies to all chunks combined.
         /// </summary>
-        internal bool GivesPiece()
+        internal bool TryEmitChunk()
         {
-            if (give is null || !Reader.Answer.IsChunkReady)
+            if (emit is null || !Reader.Answer.IsChunkReady)
             {
                 return false;
             }
@@ -434,12 +437,12 @@ internal static class QueryRun
                 return false;
             }
 
-            give(Reader.Answer.End(0), Reader.Hooks);
-            _given += length;
+            emit(Reader.Answer.End(0), Reader.Hooks);
+            _emittedBytes += length;
             Reader.Answer.Begin(
                 Head.AnswerBytesMax == int.MaxValue
                     ? int.MaxValue
-                    : (int)Math.Max(SqlFormat.AnswerBytesMin, Head.AnswerBytesMax - _given)
+                    : (int)Math.Max(SqlFormat.AnswerBytesMin, Head.AnswerBytesMax - _emittedBytes)
             );
             return true;
         }
@@ -452,24 +455,24 @@ internal static class QueryRun
         /// </summary>
         internal void GiveBack()
         {
-            BeginsAgain = _given == 0;
+            MustRestart = _emittedBytes == 0;
             Refuse(ResultCode.Interrupt, Refusals.OthersWait);
         }
 
         /// <summary>
-        /// Records that a statement hit a limit. The error is reported both for the whole result and in place of the
-        /// statement's rows.
+        /// Records that a statement hit a limit. The error is reported for the whole result and, unless the result is
+        /// streamed, also replaces the statement's rows.
         /// </summary>
-        internal void Refuse(int code, string why)
+        internal void Refuse(int code, string reason)
         {
             if (Refusal is null || code == ResultCode.Interrupt)
             {
-                (RefusalCode, Refusal) = (code, why);
+                (RefusalCode, Refusal) = (code, reason);
             }
 
-            if (give is null)
+            if (emit is null)
             {
-                Fail(code, why);
+                Fail(code, reason);
             }
         }
     }

@@ -35,7 +35,7 @@ internal sealed class QueryService(
         RunAsync(query, give: null, cancellation);
 
     /// <summary>Prepares a statement without running it.</summary>
-    /// <param name="sql">The SQL text. Only its first statement is used.</param>
+    /// <param name="sql">The SQL text. Only the first statement is used.</param>
     /// <param name="asker">The requesting user and address.</param>
     /// <param name="user">The account whose permissions apply; null to allow reading everything.</param>
     /// <param name="cancellation">Cancels the request.</param>
@@ -60,9 +60,9 @@ internal sealed class QueryService(
         [EnumeratorCancellation] CancellationToken cancellation
     )
     {
-        await foreach (SqlAnswer piece in Begin(SqlQueryCodec.ForReader(query), cancellation).ReadAsync())
+        await foreach (SqlAnswer chunk in Begin(SqlQueryCodec.ForReader(query), cancellation).ReadAsync())
         {
-            yield return piece;
+            yield return chunk;
         }
     }
 
@@ -74,25 +74,25 @@ internal sealed class QueryService(
     /// <param name="cancellation">Cancels the query.</param>
     internal StreamingResult Begin(ReaderQuery query, CancellationToken cancellation)
     {
-        var wanted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var pieces = new ResultChunks(newScratch, time, waits: !inline);
-        return new StreamingResult(pieces, RunToEndAsync(query, pieces, wanted.Token), wanted);
+        var queryCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var chunks = new ResultChunks(newScratch, time, waits: !inline);
+        return new StreamingResult(chunks, RunToEndAsync(query, chunks, queryCancellation.Token), queryCancellation);
     }
 
-    private async Task RunToEndAsync(ReaderQuery query, ResultChunks pieces, CancellationToken wanted)
+    private async Task RunToEndAsync(ReaderQuery query, ResultChunks chunks, CancellationToken cancellation)
     {
         ReadOnlyMemory<byte>? last = null;
         try
         {
-            last = await RunAsync(query, pieces.Add, wanted);
+            last = await RunAsync(query, chunks.Add, cancellation);
         }
-        catch (SqliteException unread)
+        catch (SqliteException exception)
         {
-            throw new QueryFailedException(unread);
+            throw new QueryFailedException(exception);
         }
         finally
         {
-            pieces.End(last);
+            chunks.End(last);
         }
     }
 
@@ -108,13 +108,13 @@ internal sealed class QueryService(
             (ReaderPool pool, Reader reader) = await readers()
                 .TakeAsync(query.Asker, isStream: give is not null, cancellation);
             long began = time.GetTimestamp();
-            if (await RunAsync(pool, reader, query, give, spent, cancellation) is { } answer)
+            if (await RunAsync(pool, reader, query, give, spent, cancellation) is { } result)
             {
-                return answer;
+                return result;
             }
 
-            // The query was preempted for principals that had fewer readers. Retrying on a later snapshot is just as
-            // valid.
+            // The query was preempted in favor of principals that had fewer readers. Retry on a later snapshot, which
+            // is just as valid.
             spent += time.GetElapsedTime(began);
         }
     }
@@ -128,17 +128,17 @@ internal sealed class QueryService(
         CancellationToken cancellation
     )
     {
-        ReadOnlyMemory<byte>? answer = null;
-        await UseAsync(pool, reader, query.User, () => answer = QueryRun.Run(reader, query, give, spent, cancellation));
-        return answer;
+        ReadOnlyMemory<byte>? result = null;
+        await UseAsync(pool, reader, query.User, () => result = QueryRun.Run(reader, query, give, spent, cancellation));
+        return result;
     }
 
-    // Also returns the reader to the pool.
+    // Runs an action on the reader's thread, and then returns the reader to the pool.
     private async ValueTask UseAsync(ReaderPool pool, Reader reader, string? user, Action run)
     {
-        // After an unexpected exception, a statement may still be active on the reader and hold its snapshot, which the
-        // next query would then see.
-        bool isSound = false;
+        // After an unexpected exception, a statement may still be active on the reader. That statement would keep the
+        // old snapshot open, and the next query would read stale data.
+        bool isReusable = false;
         try
         {
             reader.Begin();
@@ -158,23 +158,23 @@ internal sealed class QueryService(
                 reads.ThrowIfFailed();
             });
             reader.End();
-            isSound = true;
+            isReusable = true;
         }
-        catch (Exception ended) when (ended is OperationCanceledException or SqlFormatException)
+        catch (Exception exception) when (exception is OperationCanceledException or SqlFormatException)
         {
             // The reader is still usable.
             reader.End();
-            isSound = true;
+            isReusable = true;
             throw;
         }
-        catch (SqliteException unread)
+        catch (SqliteException exception)
         {
-            failed(unread);
+            failed(exception);
             throw;
         }
         finally
         {
-            pool.Return(reader, isSound);
+            pool.Return(reader, isReusable);
         }
     }
 }

@@ -15,7 +15,7 @@ internal sealed class Reader : IDisposable
     private string? _connectedSchema;
 
     private readonly SqliteStatement _begin;
-    private readonly SqliteStatement _fix;
+    private readonly SqliteStatement _pinSnapshot;
     private readonly SqliteStatement _end;
     private readonly SqliteStatement _schema;
     private long _schemaVersion = -1;
@@ -42,12 +42,14 @@ internal sealed class Reader : IDisposable
             SchemaTable.Register(connection);
             _begin = connection.Prepare("BEGIN");
             _end = connection.Prepare("COMMIT");
-            _fix = connection.Prepare($"SELECT value FROM _graft_setting WHERE name='{WriterSession.TimeZoneSetting}'");
+            _pinSnapshot = connection.Prepare(
+                $"SELECT value FROM _graft_setting WHERE name='{WriterSession.TimeZoneSetting}'"
+            );
             _schema = connection.Prepare("PRAGMA schema_version");
         }
         catch
         {
-            _fix?.Dispose();
+            _pinSnapshot?.Dispose();
             _end?.Dispose();
             _begin?.Dispose();
             Worker.Dispose();
@@ -62,8 +64,7 @@ internal sealed class Reader : IDisposable
     internal SqliteConnection Connection { get; }
 
     /// <summary>
-    /// The rule set that was active when the reader was opened. Where a rule also covers queries, they follow it as
-    /// writes do.
+    /// The rule set that was active when the reader was opened. Some rules apply to queries as well as to writes.
     /// </summary>
     internal SqlRules Rules { get; }
 
@@ -93,7 +94,7 @@ internal sealed class Reader : IDisposable
     internal SqlAnswerWriter Answer { get; }
 
     /// <summary>
-    /// The share of the principal that is using the reader; null while it is idle. Managed by the pool.
+    /// The share of the principal that is using the reader; null while the reader is idle. Managed by the pool.
     /// </summary>
     internal ReaderShare? Share { get; set; }
 
@@ -109,7 +110,7 @@ internal sealed class Reader : IDisposable
         Worker.Dispose();
         Cache.Dispose();
         _begin.Dispose();
-        _fix.Dispose();
+        _pinSnapshot.Dispose();
         _end.Dispose();
         _schema.Dispose();
         Answer.Dispose();
@@ -125,14 +126,14 @@ internal sealed class Reader : IDisposable
         _begin.Run();
         if (!Planted.ImageSeesLaterCommits)
         {
-            // The first read establishes the snapshot. It also loads the snapshot's time zone.
-            if (_fix.StepOrThrow() && Rules.AgreesOnTimeZone && !_fix.Bytes(0).SequenceEqual(_timeZone))
+            // This first read establishes the snapshot and loads the snapshot's time zone.
+            if (_pinSnapshot.StepOrThrow() && Rules.AgreesOnTimeZone && !_pinSnapshot.Bytes(0).SequenceEqual(_timeZone))
             {
-                _timeZone = _fix.Bytes(0).ToArray();
+                _timeZone = _pinSnapshot.Bytes(0).ToArray();
                 Connection.TimeZone = SqlTimeZone.Parse(Encoding.UTF8.GetString(_timeZone));
             }
 
-            _fix.Reset();
+            _pinSnapshot.Reset();
         }
     }
 
@@ -153,12 +154,12 @@ internal sealed class Reader : IDisposable
     }
 
     /// <summary>
-    /// Reads a row from each FTS5 index to refresh its cached state. Newer SQLite versions (observed with 3.53) check
-    /// an index against the connection's cache, and report corruption if another connection has written since.
+    /// Reads a row from each FTS5 index to refresh the connection's cached index state. Newer SQLite versions (observed
+    /// with 3.53) check an index against that cache, and report corruption if another connection has written since.
     /// </summary>
     /// <remarks>
-    /// An index keeps the statement that reads its content and reuses it for later queries. So that statement is
-    /// prepared under the same authorization as a client's.
+    /// An FTS5 index caches the statement that reads its content and reuses that statement for later queries. So the
+    /// statement must be prepared under the same authorization as a client's.
     /// </remarks>
     internal void ReadFullText()
     {
@@ -184,9 +185,9 @@ internal sealed class Reader : IDisposable
 
     /// <summary>
     /// Sets the value of <c>last_insert_rowid()</c>, for clients that expect a single SQLite connection. Reads do not
-    /// change it.
+    /// change the value.
     /// </summary>
-    /// <param name="rowId">The value; null leaves it unchanged.</param>
+    /// <param name="rowId">The new value; null to keep the current one.</param>
     internal unsafe void ShowLastRowId(long? rowId)
     {
         if (rowId is { } shown && shown != _shownRowId)
@@ -212,8 +213,8 @@ internal sealed class Reader : IDisposable
     /// <summary>Applies an account's permissions until <see cref="End"/>.</summary>
     internal void LimitTo(BytecodePermissionCheck rights)
     {
-        // Connect virtual tables first. If one connected during a statement, its reads of its shadow tables would be
-        // attributed to that statement.
+        // Connect virtual tables first. If a virtual table connected during a client's statement, the reads of its
+        // shadow tables would be attributed to that statement.
         string? schema = Connection.Scalar("PRAGMA schema_version");
         if (schema != _connectedSchema)
         {

@@ -13,7 +13,7 @@ internal sealed unsafe class ReaderHooks : IDisposable
 {
     private const int StepsPerCall = 1000;
 
-    // The minimum time that a query runs before it can be preempted.
+    // The minimum running time before a query can be preempted.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
     private readonly SqliteConnection _connection;
@@ -59,7 +59,7 @@ internal sealed unsafe class ReaderHooks : IDisposable
     /// </summary>
     internal bool MustStop()
     {
-        // Latch this, because the waiters may be gone by the time SQLite has stopped the query.
+        // Latch the preemption, because the waiting queries may be gone by the time SQLite has stopped this one.
         _wasPreempted |= _isPreemptRequested && _time.GetTimestamp() >= _graceEnd;
         return BlocksCheckpoint || _cancellation.IsCancellationRequested || IsTimedOut || _wasPreempted;
     }
@@ -99,8 +99,8 @@ internal sealed unsafe class ReaderHooks : IDisposable
     }
 
     /// <summary>
-    /// Interrupts the running query if it must stop. SQLite calls the progress handler only every thousand steps, and
-    /// steps on long values are slow. Thread-safe.
+    /// Interrupts the running query if <see cref="MustStop"/> is true. SQLite calls the progress handler only every
+    /// thousand steps, and steps on long values are slow. Thread-safe.
     /// </summary>
     internal void InterruptIfDue()
     {
@@ -117,7 +117,8 @@ internal sealed unsafe class ReaderHooks : IDisposable
     internal void ResetFlags() => _blocksCheckpoint = _isAborted = _isPreemptRequested = _wasPreempted = false;
 
     /// <summary>
-    /// Preempts the query once it has run for a second, because others are waiting for the reader. Thread-safe.
+    /// Preempts the query after the one-second grace period, because other queries are waiting for the reader.
+    /// Thread-safe.
     /// </summary>
     internal void Preempt() => _isPreemptRequested = true;
 
@@ -125,7 +126,7 @@ internal sealed unsafe class ReaderHooks : IDisposable
     internal void CancelPreempt() => _isPreemptRequested = false;
 
     /// <summary>
-    /// Stops the query once it has run for a second, because it blocks a WAL checkpoint. Thread-safe.
+    /// Stops a query that blocks a WAL checkpoint, after the one-second grace period. Thread-safe.
     /// </summary>
     internal void YieldToCheckpoint() => _blocksCheckpoint = true;
 

@@ -6,13 +6,13 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// <para>
-/// One principal may use all readers while no others are active. Once others are, a quarter of the readers is reserved
-/// for principals that have few, and a free reader goes to the principal that has the fewest. If none is free, the
-/// newest query of the principal with the most is preempted once it has run for a second, and restarts later.
+/// One principal may use all readers while no other principal is active. Otherwise a quarter of the readers is reserved
+/// for principals that have few, and a free reader goes to the principal that has the fewest. If no reader is free, the
+/// newest query of the principal with the most readers is preempted after running for a second, and restarts later.
 /// </para>
 /// <para>
-/// Readers are shared between users first, and then between the addresses of one user. That also covers unauthenticated
-/// clients.
+/// Readers are shared between users first, and then between the addresses of one user. Unauthenticated clients are
+/// therefore distinguished by address.
 /// </para>
 /// </remarks>
 /// <param name="open">Opens a reader.</param>
@@ -36,7 +36,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     private readonly Dictionary<QueryPrincipal, ReaderShare> _shares = [];
     private readonly int _reserved = max / 4;
     private readonly int _streamsMax = Math.Max(1, max / 2);
-    private ITimer? _clock;
+    private ITimer? _deadlineTimer;
     private long _waited;
     private int _waiting;
     private bool _isHeld;
@@ -98,7 +98,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
 
     /// <summary>Returns a reader whose transaction has ended.</summary>
     /// <param name="reader">The reader.</param>
-    /// <param name="isSound">Whether it can be reused. If not, it is closed and a waiting query gets a new one.</param>
+    /// <param name="isSound">
+    /// Whether the reader can be reused. If not, it is closed and a waiting query gets a new one.
+    /// </param>
     internal void Return(Reader reader, bool isSound)
     {
         lock (_gate)
@@ -121,8 +123,8 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     }
 
     /// <summary>
-    /// Blocks new queries until <see cref="Release"/>, and stops those that have run for a second. The WAL can be reset
-    /// only while it has no readers.
+    /// Blocks new queries until <see cref="Release"/>, and stops running queries once they have run for a second. The
+    /// WAL can be reset only while no reader is active.
     /// </summary>
     internal void Hold()
     {
@@ -160,7 +162,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     }
 
     /// <summary>
-    /// Blocks new queries because another generation is about to replace this one. They wait until
+    /// Blocks new queries because another generation is about to replace this one. The queries wait until
     /// <see cref="Retire"/>.
     /// </summary>
     internal void Close()
@@ -184,16 +186,16 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
             (_retired, _next) = (true, next);
             (idle, waiting) = (
                 [.. _idle],
-                [.. _shares.Values.SelectMany(static share => share.TakeAll()).OrderBy(static one => one.Number)]
+                [.. _shares.Values.SelectMany(static share => share.TakeAll()).OrderBy(static query => query.Number)]
             );
             _idle.Clear();
             _waiting = 0;
         }
 
         next?.Adopt(waiting);
-        foreach (WaitingQuery one in next is null ? waiting : [])
+        foreach (WaitingQuery query in next is null ? waiting : [])
         {
-            one.Completion.TrySetException(new ObjectDisposedException(nameof(ReaderPool)));
+            query.Completion.TrySetException(new ObjectDisposedException(nameof(ReaderPool)));
         }
 
         foreach (Reader reader in idle)
@@ -206,9 +208,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     {
         lock (_gate)
         {
-            foreach (WaitingQuery one in waiting)
+            foreach (WaitingQuery query in waiting)
             {
-                ShareOf(one.Asker).Add(one);
+                ShareOf(query.Asker).Add(query);
             }
 
             _waiting += waiting.Length;
@@ -232,7 +234,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         (reader.Share, reader.IsStream) = (share, isStream);
         reader.Hooks.ResetFlags();
         _busy.Add(reader);
-        _clock ??= watches
+        _deadlineTimer ??= watches
             ? time.CreateTimer(static pool => ((ReaderPool)pool!).CheckDeadlines(), this, CheckInterval, CheckInterval)
             : null;
         return reader;
@@ -277,12 +279,12 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
             ? share.Busy
             : _busy.Count(reader => reader.Share!.Asker.User == share.Asker.User);
 
-    // Preempts the newest query, because it has done the least work.
+    // Preempts the newest query of the principal with the most readers, because that query has done the least work.
     private void Preempt_NeedsLock(ReaderShare share, bool isStream)
     {
-        Reader? found = null;
+        Reader? victim = null;
         int most = 0;
-        int asked = _busy.Count(static reader => reader.Hooks.IsPreemptRequested);
+        int pendingPreemptions = _busy.Count(static reader => reader.Hooks.IsPreemptRequested);
 
         // A stream must replace another stream only if the stream limit is reached. Otherwise any reader will do.
         bool replacesStream = isStream && HasAllStreams_NeedsLock;
@@ -294,14 +296,14 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
                 && !reader.Hooks.IsPreemptRequested
                 && (!replacesStream || reader.IsStream)
                 && held >= most
-                && held > HeldRelativeTo(share, reader.Share!) + asked + 1
+                && held > HeldRelativeTo(share, reader.Share!) + pendingPreemptions + 1
             )
             {
-                (found, most) = (reader, held);
+                (victim, most) = (reader, held);
             }
         }
 
-        found?.Hooks.Preempt();
+        victim?.Hooks.Preempt();
     }
 
     // Serves the principal with the fewest readers. If no reader can be opened, the query fails instead of waiting
@@ -323,9 +325,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
                     _idle.Push(reader);
                 }
             }
-            catch (SqliteException failed)
+            catch (SqliteException exception)
             {
-                next.Completion.TrySetException(failed);
+                next.Completion.TrySetException(exception);
             }
         }
 
@@ -381,8 +383,8 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
 
             if (_busy.Count == 0)
             {
-                _clock?.Dispose();
-                _clock = null;
+                _deadlineTimer?.Dispose();
+                _deadlineTimer = null;
             }
         }
     }

@@ -15,23 +15,23 @@ internal sealed class RecentResultCache
     private const int BytesMax = 1024;
 
     private readonly ulong[] _indexes = new ulong[Kept];
-    private readonly byte[]?[] _answers = new byte[]?[Kept];
+    private readonly byte[]?[] _results = new byte[]?[Kept];
 
-    internal void Record(LogIndex index, byte[]? answer)
+    internal void Record(LogIndex index, byte[]? result)
     {
-        int place = (int)(index.Value % Kept);
-        Volatile.Write(ref _indexes[place], 0);
-        Volatile.Write(ref _answers[place], answer?.Length <= BytesMax ? answer : null);
-        Volatile.Write(ref _indexes[place], index.Value);
+        int slot = (int)(index.Value % Kept);
+        Volatile.Write(ref _indexes[slot], 0);
+        Volatile.Write(ref _results[slot], result?.Length <= BytesMax ? result : null);
+        Volatile.Write(ref _indexes[slot], index.Value);
     }
 
-    /// <summary>Returns an entry's failure; null if it succeeded or its result is no longer kept.</summary>
+    /// <summary>Returns an entry's failure; null if the entry succeeded or its result is no longer kept.</summary>
     internal SqlFailure? FindFailure(LogIndex index)
     {
-        int place = (int)(index.Value % Kept);
-        ulong before = Volatile.Read(ref _indexes[place]);
-        byte[]? answer = Volatile.Read(ref _answers[place]);
-        bool isOfEntry = before == index.Value && Volatile.Read(ref _indexes[place]) == before;
-        return isOfEntry && answer is { Length: > 0 } ? SqlAnswerCodec.Decode(answer).FirstFailure : null;
+        int slot = (int)(index.Value % Kept);
+        ulong before = Volatile.Read(ref _indexes[slot]);
+        byte[]? result = Volatile.Read(ref _results[slot]);
+        bool isOfEntry = before == index.Value && Volatile.Read(ref _indexes[slot]) == before;
+        return isOfEntry && result is { Length: > 0 } ? SqlAnswerCodec.Decode(result).FirstFailure : null;
     }
 }

@@ -9,26 +9,26 @@ namespace Graft.Sqlite;
 /// <param name="newScratch">Creates the spill storage, or returns null if none is available.</param>
 /// <param name="time">The clock.</param>
 /// <param name="waits">
-/// Whether the reader may block. It may not in a simulation, where nothing runs concurrently.
+/// Whether the reader may block. False in a simulation, where nothing runs concurrently.
 /// </param>
 internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider time, bool waits) : IDisposable
 {
     private const int ReadyMax = 2;
 
-    // The total time that a reader may wait before it spills. A waiting reader pins an old snapshot, and with it the
-    // WAL.
+    // The total time that a reader may wait before spilling chunks to disk. A waiting reader pins an old snapshot,
+    // which keeps the WAL from being reset.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
 
-    // A waiting reader is not notified when its deadline passes, so it polls.
+    // A waiting reader is not notified when the query's deadline passes, so it polls.
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Queue<Piece> _ready = new();
+    private readonly Queue<Chunk> _ready = new();
     private readonly AsyncSignal _signal = new();
     private ScratchBytes? _scratch;
     private TimeSpan _waited;
     private long _scratchEnd;
     private int _inScratch;
-    private bool _isOver;
+    private bool _isComplete;
     private bool _isAbandoned;
 
     /// <summary>The number of chunks queued in memory.</summary>
@@ -39,7 +39,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     {
         lock (_ready)
         {
-            (_isAbandoned, _isOver) = (true, true);
+            (_isAbandoned, _isComplete) = (true, true);
             Clear_NeedsLock();
             _scratch?.Dispose();
             _scratch = null;
@@ -47,13 +47,13 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     }
 
     /// <summary>Adds a chunk, waiting for the consumer if the queue is full.</summary>
-    internal void Add(byte[] piece, ReaderHooks query)
+    internal void Add(byte[] chunk, ReaderHooks query)
     {
         lock (_ready)
         {
             while (waits && InMemory >= ReadyMax && !_isAbandoned && !query.MustStop())
             {
-                if (_waited >= MaxWait && TryWrite_NeedsLock(piece))
+                if (_waited >= MaxWait && TryWrite_NeedsLock(chunk))
                 {
                     return;
                 }
@@ -63,25 +63,25 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
                 _waited += time.GetElapsedTime(began);
             }
 
-            if (InMemory < ReadyMax || !TryWrite_NeedsLock(piece))
+            if (InMemory < ReadyMax || !TryWrite_NeedsLock(chunk))
             {
-                Enqueue_NeedsLock(new Piece(piece));
+                Enqueue_NeedsLock(new Chunk(chunk));
             }
         }
     }
 
     /// <summary>Adds a chunk without waiting.</summary>
     /// <returns>False if there is no space for it.</returns>
-    internal bool TryAdd(byte[] piece)
+    internal bool TryAdd(byte[] chunk)
     {
         lock (_ready)
         {
             if (InMemory >= ReadyMax)
             {
-                return TryWrite_NeedsLock(piece);
+                return TryWrite_NeedsLock(chunk);
             }
 
-            Enqueue_NeedsLock(new Piece(piece));
+            Enqueue_NeedsLock(new Chunk(chunk));
             return true;
         }
     }
@@ -103,10 +103,10 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     {
         lock (_ready)
         {
-            _isOver = true;
-            if (last is { } piece && !_isAbandoned)
+            _isComplete = true;
+            if (last is { } chunk && !_isAbandoned)
             {
-                _ready.Enqueue(new Piece(piece) { IsLast = true });
+                _ready.Enqueue(new Chunk(chunk) { IsLast = true });
             }
         }
 
@@ -133,14 +133,14 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
         {
             lock (_ready)
             {
-                if (_ready.TryDequeue(out Piece piece))
+                if (_ready.TryDequeue(out Chunk chunk))
                 {
-                    ReadOnlyMemory<byte> bytes = piece.Length == 0 ? piece.Bytes : Read_NeedsLock(piece);
+                    ReadOnlyMemory<byte> bytes = chunk.Length == 0 ? chunk.Bytes : Read_NeedsLock(chunk);
                     Monitor.Pulse(_ready);
-                    return (bytes, piece.IsLast);
+                    return (bytes, chunk.IsLast);
                 }
 
-                if (_isOver)
+                if (_isComplete)
                 {
                     return null;
                 }
@@ -150,30 +150,30 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
         }
     }
 
-    private void Enqueue_NeedsLock(in Piece piece)
+    private void Enqueue_NeedsLock(in Chunk chunk)
     {
-        _ready.Enqueue(piece);
+        _ready.Enqueue(chunk);
         _signal.Set();
     }
 
-    private bool TryWrite_NeedsLock(byte[] piece)
+    private bool TryWrite_NeedsLock(byte[] chunk)
     {
         _scratch ??= newScratch();
-        if (_scratch?.Write(piece, _scratchEnd) != ResultCode.Ok)
+        if (_scratch?.Write(chunk, _scratchEnd) != ResultCode.Ok)
         {
             return false;
         }
 
-        Enqueue_NeedsLock(new Piece(default) { Offset = _scratchEnd, Length = piece.Length });
-        _scratchEnd += piece.Length;
+        Enqueue_NeedsLock(new Chunk(default) { Offset = _scratchEnd, Length = chunk.Length });
+        _scratchEnd += chunk.Length;
         _inScratch++;
         return true;
     }
 
-    private byte[] Read_NeedsLock(in Piece piece)
+    private byte[] Read_NeedsLock(in Chunk chunk)
     {
-        byte[] bytes = GC.AllocateUninitializedArray<byte>(piece.Length);
-        int code = _scratch!.Read(bytes, piece.Offset);
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(chunk.Length);
+        int code = _scratch!.Read(bytes, chunk.Offset);
         _inScratch--;
         if (_inScratch == 0)
         {
@@ -183,7 +183,9 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
 
         return code == ResultCode.Ok
             ? bytes
-            : throw new QueryFailedException($"The rest of the answer couldn't be read from the disk (code {code}).");
+            : throw new QueryFailedException(
+                $"Could not read the rest of the result from disk (SQLite error code {code})."
+            );
     }
 
     private void Clear_NeedsLock()
@@ -193,7 +195,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     }
 
     // A chunk is in memory, or on disk if Length is nonzero.
-    private readonly record struct Piece(ReadOnlyMemory<byte> Bytes)
+    private readonly record struct Chunk(ReadOnlyMemory<byte> Bytes)
     {
         internal long Offset { get; init; }
 

@@ -1,13 +1,16 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A result that is consumed in chunks while SQLite may still be producing it. Only one consumer is allowed.
+/// A result that is consumed in chunks while SQLite may still be producing rows. Only one consumer is allowed.
 /// </summary>
-/// <param name="pieces">The chunks.</param>
+/// <param name="chunks">The chunks.</param>
 /// <param name="running">Completes when no more chunks will arrive, and carries any error.</param>
-/// <param name="wanted">Canceled when the consumer stops reading.</param>
-internal sealed class StreamingResult(ResultChunks pieces, Task running, CancellationTokenSource? wanted = null)
-    : IAsyncDisposable
+/// <param name="queryCancellation">Canceled when the consumer stops reading.</param>
+internal sealed class StreamingResult(
+    ResultChunks chunks,
+    Task running,
+    CancellationTokenSource? queryCancellation = null
+) : IAsyncDisposable
 {
     private bool _disposed;
 
@@ -16,13 +19,13 @@ internal sealed class StreamingResult(ResultChunks pieces, Task running, Cancell
     /// <exception cref="OperationCanceledException">The query was canceled.</exception>
     internal async ValueTask<(ReadOnlyMemory<byte> Bytes, bool IsLast)> TakeAsync()
     {
-        if (await pieces.TakeAsync() is { } piece)
+        if (await chunks.TakeAsync() is { } chunk)
         {
-            return piece;
+            return chunk;
         }
 
         await running;
-        throw new InvalidOperationException("The last piece was taken before.");
+        throw new InvalidOperationException("The last chunk has already been read.");
     }
 
     /// <summary>Decodes the chunks. Enumerate only once; this object is disposed afterwards.</summary>
@@ -33,8 +36,8 @@ internal sealed class StreamingResult(ResultChunks pieces, Task running, Cancell
             bool isLast = false;
             while (!isLast)
             {
-                (ReadOnlyMemory<byte> piece, isLast) = await TakeAsync();
-                yield return SqlAnswerCodec.Decode(piece);
+                (ReadOnlyMemory<byte> chunk, isLast) = await TakeAsync();
+                yield return SqlAnswerCodec.Decode(chunk);
             }
         }
         finally
@@ -62,14 +65,14 @@ internal sealed class StreamingResult(ResultChunks pieces, Task running, Cancell
 #pragma warning restore CA1031
         { }
 
-        pieces.Dispose();
-        wanted?.Dispose();
+        chunks.Dispose();
+        queryCancellation?.Dispose();
     }
 
     /// <summary>Signals that the consumer has stopped reading. The object must still be disposed.</summary>
     internal void Abandon()
     {
-        wanted?.Cancel();
-        pieces.Abandon();
+        queryCancellation?.Cancel();
+        chunks.Abandon();
     }
 }

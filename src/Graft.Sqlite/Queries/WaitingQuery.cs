@@ -1,9 +1,9 @@
 namespace Graft.Sqlite;
 
 /// <summary>A query that is waiting for a reader.</summary>
-/// <param name="asker">The principal that sent it.</param>
-/// <param name="isStream">Whether its result is streamed at the consumer's pace.</param>
-/// <param name="number">Its sequence number among all queries that have waited.</param>
+/// <param name="asker">The principal that sent the query.</param>
+/// <param name="isStream">Whether the result is streamed at the consumer's pace.</param>
+/// <param name="number">The query's sequence number among all queries that have waited.</param>
 internal sealed class WaitingQuery(QueryPrincipal asker, bool isStream, long number)
 {
     internal QueryPrincipal Asker => asker;

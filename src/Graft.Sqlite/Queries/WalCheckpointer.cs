@@ -5,12 +5,14 @@ namespace Graft.Sqlite;
 /// <see cref="Register"/>.
 /// </summary>
 /// <remarks>
-/// SQLite resets the WAL only after a moment when it was fully checkpointed and had no readers. With overlapping
+/// SQLite resets the WAL only after a moment when the WAL is fully checkpointed and has no readers. With overlapping
 /// queries that moment never comes. So queries are paused to create one: new queries wait, and only long-running ones
 /// fail.
 /// </remarks>
 /// <param name="bytesMax">The WAL size from which a checkpoint follows every commit.</param>
-/// <param name="checkpoint">Checkpoints as much as possible, and returns whether that was the whole WAL.</param>
+/// <param name="checkpoint">
+/// Checkpoints as much as possible, and returns whether the whole WAL was checkpointed.
+/// </param>
 /// <param name="time">Times how long queries are paused.</param>
 internal sealed class WalCheckpointer(long bytesMax, Func<bool> checkpoint, TimeProvider time)
 {
@@ -28,7 +30,7 @@ internal sealed class WalCheckpointer(long bytesMax, Func<bool> checkpoint, Time
     /// </summary>
     /// <param name="reader">A reader that already holds its snapshot.</param>
     /// <param name="givesWay">
-    /// Whether to stop the reader if it pins the WAL for too long. Otherwise it runs to completion.
+    /// Whether to abort the reader if it pins the WAL for too long. Otherwise the reader runs to completion.
     /// </param>
     /// <returns>The same reader.</returns>
     internal Reader Register(Reader reader, bool givesWay = false)
@@ -64,7 +66,7 @@ internal sealed class WalCheckpointer(long bytesMax, Func<bool> checkpoint, Time
                 readers.Release();
             }
         }
-        else if (bytes - _heldAt >= HoldFactor * bytesMax && !IsHeldBackByOthers(bytes))
+        else if (bytes - _heldAt >= HoldFactor * bytesMax && !IsPinnedByOtherReaders(bytes))
         {
             _heldAt = bytes;
             _ = HoldAsync(readers);
@@ -72,7 +74,7 @@ internal sealed class WalCheckpointer(long bytesMax, Func<bool> checkpoint, Time
     }
 
     // If a snapshot, backup or digest pins the WAL, stopping queries does not help.
-    private bool IsHeldBackByOthers(long bytes)
+    private bool IsPinnedByOtherReaders(long bytes)
     {
         lock (_otherReaders)
         {

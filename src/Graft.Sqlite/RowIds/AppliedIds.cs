@@ -6,7 +6,7 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed class AppliedIds
 {
-    // Bounded because clients choose the names. In untracked tables, transactions may find their rowids taken.
+    // Bounded because clients choose the table names. In an untracked table, a transaction may hit a rowid conflict.
     private const int TablesMax = 1000;
 
     private readonly Dictionary<string, (long Highest, long Begun)> _tables = new(StringComparer.Ordinal);
@@ -24,8 +24,8 @@ internal sealed class AppliedIds
             (_lastBytes, _lastName) = (table.ToArray(), NameText.Of(table));
         }
 
-        // Restart the maximum after each new transaction, because the table may have been emptied since an earlier one
-        // began.
+        // Reset the maximum whenever a new transaction has begun, because the table may have been emptied since an
+        // earlier transaction began.
         if (_tables.TryGetValue(_lastName, out (long Highest, long Begun) known) || _tables.Count < TablesMax)
         {
             _tables[_lastName] = (known.Begun == begun ? Math.Max(known.Highest, rowId) : rowId, begun);

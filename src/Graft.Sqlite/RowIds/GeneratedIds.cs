@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Allocates distinct rowids to this node's interactive transactions, so that each finds its rowids still free at
-/// commit. Thread-safe.
+/// Allocates distinct rowids to this node's interactive transactions, so that the rowids are still free when each
+/// transaction commits. Thread-safe.
 /// </summary>
 /// <remarks>
 /// This affects only the conflict rate, not correctness: every rowid is checked again when the transaction is applied
@@ -15,11 +15,12 @@ internal sealed class GeneratedIds
     private const int DistanceMin = 256;
     private const int DistanceMax = 1 << 16;
 
-    // A rowid further away than this was given explicitly by its statement, which may have been rolled back.
+    // A rowid further away than this was specified explicitly by a statement, which may have been rolled back.
+    // Allocation does not continue from such a rowid.
     private const int FollowedMax = 1 << 20;
 
-    // The distance grows if more than one in MissedShare transactions still conflicts, once at least BegunMin have used
-    // it.
+    // The distance grows if more than one in MissedShare transactions still conflicts, once at least BegunMin
+    // transactions have used the current distance.
     private const int MissedShare = 8;
     private const int BegunMin = 32;
 
@@ -32,7 +33,9 @@ internal sealed class GeneratedIds
     /// <summary>Whether any transaction is open or being committed.</summary>
     internal bool HasOpen => Volatile.Read(ref _open) > 0;
 
-    /// <summary>Registers a new transaction. Dispose its share once its outcome is known.</summary>
+    /// <summary>
+    /// Registers a new transaction. Dispose the returned allocator once the transaction's outcome is known.
+    /// </summary>
     /// <param name="seed">The transaction's random seed.</param>
     internal IdShare Open(ulong seed)
     {
@@ -44,7 +47,8 @@ internal sealed class GeneratedIds
     }
 
     /// <summary>
-    /// Records that a transaction from any node found a rowid taken, which means that the table has other inserters.
+    /// Records that a transaction from any node had a rowid conflict, which means that other clients also insert into
+    /// the table.
     /// </summary>
     internal void RecordConflict(string table)
     {
@@ -113,7 +117,7 @@ internal sealed class GeneratedIds
                 floor = other == share ? floor : Math.Max(floor, last);
             }
 
-            // A transaction that started at a distance continues from its own last rowid.
+            // A transaction that started at a distance above the highest rowid continues from its own last rowid.
             bool isFirst = !known.Open.ContainsKey(share);
             long applied = _applied.HighestSince(table, share.Number);
             if ((isFirst || known.Wary == 0) && applied > floor && applied - floor <= FollowedMax)
@@ -202,7 +206,7 @@ internal sealed class GeneratedIds
         /// <summary>The number of transactions that have started with the current distance.</summary>
         internal long Begun { get; set; }
 
-        /// <summary>The number of transactions that found their rowids taken in that period.</summary>
+        /// <summary>The number of rowid conflicts since the current distance was chosen.</summary>
         internal long Missed { get; set; }
     }
 }

@@ -1,10 +1,10 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Rewrites the INSERT statements of a call so that they request their rowids. Each item is rewritten just before it
-/// runs, because earlier items may change the tables.
+/// Rewrites the INSERT statements of a call so that they get their rowids from <c>graft_id</c>. Each item is rewritten
+/// just before it runs, because earlier items may change the tables.
 /// </summary>
-/// <param name="find">Looks up a table by its folded name in the current schema.</param>
+/// <param name="find">Looks up a table by case-folded name in the current schema.</param>
 internal sealed class InsertRewriter(Func<string, InsertTarget?> find)
 {
     private readonly InsertText _text = new(find);
@@ -31,9 +31,9 @@ internal sealed class InsertRewriter(Func<string, InsertTarget?> find)
     }
 
     /// <summary>
-    /// Undoes the last rewrite because SQLite could not compile it, so that the item runs as the client sent it.
+    /// Undoes the last rewrite because SQLite could not compile the result. The item then runs as the client sent it.
     /// </summary>
-    /// <returns>The original SQL; null if it was not rewritten.</returns>
+    /// <returns>The original SQL; null if the item was not rewritten.</returns>
     internal ReadOnlyMemory<byte>? UndoLast()
     {
         if (_last.IsEmpty || _texts[^1] is null)
@@ -46,7 +46,10 @@ internal sealed class InsertRewriter(Func<string, InsertTarget?> find)
     }
 
     /// <summary>Re-encodes the call with the SQL that actually ran.</summary>
-    /// <param name="call">A <see cref="SqlCommandKind.Statements"/> command without its kind.</param>
+    /// <param name="call">
+    /// The body of a <see cref="SqlCommandKind.Statements"/> command, without the header that identifies the command
+    /// kind.
+    /// </param>
     /// <returns>The original call if nothing was rewritten.</returns>
     internal ReadOnlyMemory<byte> Of(ReadOnlyMemory<byte> call)
     {

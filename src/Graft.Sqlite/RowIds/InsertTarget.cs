@@ -17,10 +17,10 @@ internal sealed record InsertTarget(
 )
 {
     /// <summary>
-    /// Whether the table has a self-referencing foreign key with ON DELETE SET NULL. SQLite rejects an orphan row in
-    /// such a table, but accepts it if <c>REPLACE</c> specifies its rowid (SQLite 3.40 to 3.53).
+    /// Whether the table has a self-referencing foreign key with ON DELETE SET NULL. SQLite normally rejects an orphan
+    /// row in such a table, but accepts one if <c>REPLACE</c> specifies the rowid (SQLite 3.40 to 3.53).
     /// </summary>
-    internal bool HasKeyToItself { get; init; }
+    internal bool HasSelfReferencingKey { get; init; }
 
     /// <summary>
     /// Whether the table definition may contain <c>ON CONFLICT REPLACE</c>, which applies to every <c>INSERT</c>.
@@ -36,12 +36,14 @@ internal sealed record InsertTarget(
     /// <summary>Looks up a table.</summary>
     /// <param name="connection">A connection on which nothing is being prepared.</param>
     /// <param name="objects">The schema.</param>
-    /// <param name="name">The folded table name.</param>
-    /// <returns>Null if there is no such table, or SQLite does not choose its rowids in the ordinary way.</returns>
+    /// <param name="name">The case-folded table name.</param>
+    /// <returns>
+    /// Null if the table does not exist, or if SQLite does not choose its rowids in the ordinary way.
+    /// </returns>
     internal static InsertTarget? Find(SqliteConnection connection, IReadOnlyList<SchemaObject> objects, string name)
     {
-        SchemaObject table = objects.FirstOrDefault(one =>
-            one.Type.AsSpan().SequenceEqual("table"u8) && IsNamed(one.Name, name)
+        SchemaObject table = objects.FirstOrDefault(schemaObject =>
+            schemaObject.Type.AsSpan().SequenceEqual("table"u8) && IsNamed(schemaObject.Name, name)
         );
         bool isOfSystem = OwnNames.IsOurs(name) || name.StartsWith("sqlite_", StringComparison.Ordinal);
         if (table.Name is null || table.IsVirtual || isOfSystem)
@@ -61,8 +63,8 @@ internal sealed record InsertTarget(
             $"SELECT name FROM pragma_table_xinfo('{literal}') WHERE hidden=0"
         );
 
-        // SQLite names the result column after the rowid's alias (generateColumnNames in select.c), or rowid if there
-        // is none. An ordinary column named rowid cannot be distinguished from that.
+        // SQLite names the result column after the rowid's alias (generateColumnNames in select.c), or "rowid" if there
+        // is none. The second case is ambiguous if the table has an ordinary column named rowid.
         using SqliteStatement read = connection.Prepare($"SELECT {rowId} FROM main.{TableShape.Quoted(exact)}");
         string alias = NameText.Of(read.Name(0));
         if (NameText.Fold(alias) == "rowid" && rowId != "rowid")
@@ -70,15 +72,19 @@ internal sealed record InsertTarget(
             return null;
         }
 
-        SchemaObject[] triggers = [.. objects.Where(static one => one.Type.AsSpan().SequenceEqual("trigger"u8))];
-        bool hasTriggers = triggers.Any(one => IsNamed(one.Table, name));
+        SchemaObject[] triggers =
+        [
+            .. objects.Where(static schemaObject => schemaObject.Type.AsSpan().SequenceEqual("trigger"u8)),
+        ];
+        bool hasTriggers = triggers.Any(schemaObject => IsNamed(schemaObject.Table, name));
 
-        // SQLite chooses a rowid after the rows that triggers have inserted so far, which cannot be predicted. With a
-        // BEFORE INSERT trigger, it evaluates the rowid twice (sqlite3Insert in insert.c).
+        // SQLite chooses a rowid above the rows that triggers have inserted so far, which cannot be predicted. With a
+        // BEFORE INSERT trigger, SQLite evaluates the rowid expression twice (sqlite3Insert in insert.c).
         if (
             hasTriggers
-            && triggers.Any(one =>
-                InsertsInto(one.Sql, name) || (IsNamed(one.Table, name) && RunsBeforeInsert(one.Sql))
+            && triggers.Any(schemaObject =>
+                InsertsInto(schemaObject.Sql, name)
+                || (IsNamed(schemaObject.Table, name) && RunsBeforeInsert(schemaObject.Sql))
             )
         )
         {
@@ -94,7 +100,7 @@ internal sealed record InsertTarget(
             hasTriggers
         )
         {
-            HasKeyToItself =
+            HasSelfReferencingKey =
                 TableShape
                     .Column(
                         connection,

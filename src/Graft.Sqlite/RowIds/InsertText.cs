@@ -59,7 +59,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         return written.Written.ToArray();
     }
 
-    /// <summary>Returns the folded names of the tables that an SQL text inserts into.</summary>
+    /// <summary>Returns the case-folded names of the tables that an SQL text inserts into.</summary>
     /// <returns>Null if the text has statements other than INSERT, REPLACE, UPDATE and DELETE.</returns>
     internal static List<string>? FindTables(ReadOnlySpan<byte> sql)
     {
@@ -94,8 +94,8 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         || _tokens.Is(sql, 0, "SAVEPOINT"u8)
         || _tokens.Is(sql, 0, "RELEASE"u8);
 
-    // Returns the folded name after INSERT INTO, and the index of the next token. Returns null if it is not a table in
-    // the main database.
+    // Returns the case-folded name after INSERT INTO, and the index of the next token. Returns null unless the name
+    // refers to the main database.
     private string? ReadTable(ReadOnlySpan<byte> sql, out int next)
     {
         next = 1;
@@ -110,7 +110,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         }
 
         next += 2;
-        if (IsMark(sql, next, '.'))
+        if (IsPunctuation(sql, next, '.'))
         {
             if (NameText.Fold(name) != "main" || ReadName(sql, next + 1) is not { } inMain)
             {
@@ -135,20 +135,20 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
             next += 2;
         }
 
-        // Skip rows with COLLATE: whether SQLite resolves a collation, which may be unknown, can depend on the row's
-        // other values.
+        // Skip statements with COLLATE: whether SQLite looks up a collation, and fails on an unknown one, can depend on
+        // the row's other values.
         if (
             find(name) is not { } table
             || table.Columns.Count >= ColumnsMax
-            || (table.HasKeyToItself && (table.Replaces || Has(sql, 0, "REPLACE"u8)))
+            || (table.HasSelfReferencingKey && (table.Replaces || Has(sql, 0, "REPLACE"u8)))
             || Has(sql, next, "COLLATE"u8)
         )
         {
             return false;
         }
 
-        // SQLite computes all rows before it inserts the first if there are triggers (RETURNING is one), or if the rows
-        // are read from the table (sqlite3Insert in insert.c).
+        // SQLite computes all rows before inserting the first if there are triggers (RETURNING counts as one), or if
+        // the rows are read from the table (sqlite3Insert in insert.c).
         bool isComputedFirst = table.HasTriggers || Has(sql, next, "RETURNING"u8) || Has(sql, next, "SELECT"u8);
         string literal = Literal(table.Name);
         string call = isComputedFirst ? $"graft_id({literal}, 1)" : $"graft_id({literal})";
@@ -160,11 +160,11 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
                 && Replace(next, next + 1, $"({rowId}) VALUES ({call})");
         }
 
-        // The position of the rowid in each row. If it is -1, the rowid is appended after the last value.
+        // The position of the rowid in each row, or -1 to append the rowid after the last value.
         int position = -1;
         int count;
         string firstCall = call;
-        if (IsMark(sql, next, '('))
+        if (IsPunctuation(sql, next, '('))
         {
             int end = _tokens[next].Partner;
             if (end < 0 || !TryReadColumns(sql, next, end, table, out position, out count))
@@ -210,7 +210,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         var known = new HashSet<string>(table.Columns.Select(NameText.Fold), StringComparer.Ordinal);
         for (int at = open + 1; at < end; at += 2)
         {
-            if (ReadName(sql, at) is not { } column || (at + 1 < end && !IsMark(sql, at + 1, ',')))
+            if (ReadName(sql, at) is not { } column || (at + 1 < end && !IsPunctuation(sql, at + 1, ',')))
             {
                 return false;
             }
@@ -238,7 +238,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         (_rows, _hasOwnIds) = (0, false);
         while (true)
         {
-            if (!IsMark(sql, next, '(') || _tokens[next].Partner is var end && end < 0)
+            if (!IsPunctuation(sql, next, '(') || _tokens[next].Partner is var end && end < 0)
             {
                 return false;
             }
@@ -248,7 +248,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
             int first = next + 1;
             for (int at = next + 1; at <= end; at = Math.Max(at, at < end ? _tokens[at].Partner : at) + 1)
             {
-                if (at != end && !IsMark(sql, at, ','))
+                if (at != end && !IsPunctuation(sql, at, ','))
                 {
                     continue;
                 }
@@ -273,7 +273,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
 
             _rows++;
             next = end + 1;
-            if (!IsMark(sql, next, ','))
+            if (!IsPunctuation(sql, next, ','))
             {
                 return Ends(sql, next) && _edits.Count > 0;
             }
@@ -320,7 +320,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
     private bool Ends(ReadOnlySpan<byte> sql, int at) =>
         at >= _tokens.Count || _tokens.Is(sql, at, "ON"u8) || _tokens.Is(sql, at, "RETURNING"u8);
 
-    private bool IsMark(ReadOnlySpan<byte> sql, int at, char mark) =>
+    private bool IsPunctuation(ReadOnlySpan<byte> sql, int at, char mark) =>
         at < _tokens.Count && _tokens[at].Length == 1 && sql[_tokens[at].Start] == (byte)mark;
 
     // Returns null if the token is not a name.

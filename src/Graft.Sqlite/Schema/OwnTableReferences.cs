@@ -13,7 +13,7 @@ internal static class OwnTableReferences
         ORDER BY m.name
         """;
 
-    /// <summary>The reason to reject a schema; null if it has no such key.</summary>
+    /// <summary>Returns the reason to reject a schema; null if no foreign key refers to an internal table.</summary>
     internal static string? Find(SqliteConnection connection, IEnumerable<SchemaObject> objects) =>
         objects.Any(static one => !OwnNames.IsOurs(one.Name) && OwnNames.AreIn(one.Sql))
         && connection.Scalar(Children) is { } table

@@ -22,7 +22,7 @@ internal static class PragmaNames
         "pragma_table_xinfo",
     ];
 
-    /// <summary>The reason to reject a schema; null if it uses no reserved name.</summary>
+    /// <summary>Returns the reason to reject a schema; null if no object has a reserved name.</summary>
     internal static string? FindConflict(IEnumerable<SchemaObject> objects) =>
         objects
             .Where(static one => OwnNames.BeginsWith(one.Name, "pragma_"u8))

@@ -8,8 +8,8 @@ namespace Graft.Sqlite;
 /// <para>
 /// The schema of a loaded file is untrusted. With <c>trusted_schema=OFF</c>, SQLite therefore lets views, triggers and
 /// defaults call only functions marked as innocuous (https://sqlite.org/c3ref/c_deterministic.html). Full-text
-/// functions and table-valued pragmas are not marked, although they only read: SQLite exposes a pragma as a table only
-/// if it has no side effects (https://sqlite.org/pragma.html#pragfunc).
+/// functions and table-valued pragmas are not marked, although they only read: SQLite exposes only pragmas without side
+/// effects as tables (https://sqlite.org/pragma.html#pragfunc).
 /// </para>
 /// <para>
 /// So Graft marks the schema as trusted and checks the unmarked functions here. SQLite still rejects functions that are
@@ -28,7 +28,8 @@ internal static class SchemaFunctions
     private const string Dangerous = "'optimize', 'fts5', 'rtreecheck'";
 
     private const string Unknown =
-        $"SELECT count(*) FROM pragma_function_list WHERE (flags & 0x280000)=0 AND name NOT IN ({Harmless}, {Dangerous})";
+        "SELECT count(*) FROM pragma_function_list WHERE (flags & 0x280000)=0 AND name NOT IN "
+        + $"({Harmless}, {Dangerous})";
 
     private static readonly ConcurrentDictionary<SqliteLibrary, bool> Known = new();
 
@@ -46,7 +47,7 @@ internal static class SchemaFunctions
                 && IsZero(count!);
         });
 
-    /// <summary>Returns the reason a view or trigger may not call a function; null if it may.</summary>
+    /// <summary>Returns the reason a view or trigger may not call a function; null if the call is allowed.</summary>
     internal static string? WhyNotCall(ReadOnlySpan<byte> function) =>
         OwnNames.Is(function, "optimize"u8) || OwnNames.Is(function, "fts5"u8) || OwnNames.Is(function, "rtreecheck"u8)
             ? $"unsafe use of {Encoding.UTF8.GetString(function)}() in a view or trigger"

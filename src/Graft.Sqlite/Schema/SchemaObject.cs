@@ -3,9 +3,9 @@ namespace Graft.Sqlite;
 /// <summary>A row of the schema table.</summary>
 /// <param name="Type">One of table, view, index or trigger.</param>
 /// <param name="Name">The object's name.</param>
-/// <param name="Table">The table that it belongs to; for a table, its own name.</param>
-/// <param name="Sql">The SQL that created it; empty for objects that SQLite created implicitly.</param>
-/// <param name="RootPage">Its root page, which differs between nodes; 0 if it has none.</param>
+/// <param name="Table">The table that the object belongs to; for a table, the table's own name.</param>
+/// <param name="Sql">The SQL that created the object; empty for objects that SQLite created implicitly.</param>
+/// <param name="RootPage">The root page, which differs between nodes; 0 if the object has none.</param>
 internal readonly record struct SchemaObject(byte[] Type, byte[] Name, byte[] Table, byte[] Sql, long RootPage)
 {
     internal bool IsVirtual =>

@@ -10,13 +10,13 @@ namespace Graft.Sqlite;
 /// A virtual table that mirrors the schema table, including its rowids, but omits Graft's internal tables.
 /// </summary>
 /// <remarks>
-/// It is eponymous: it exists on every connection where it is registered, and is not stored in any file
+/// The table is eponymous: it exists on every connection that registers the module, and is not stored in any file
 /// (https://sqlite.org/vtab.html#eponymous_virtual_tables). No exception escapes a callback.
 /// </remarks>
 internal static unsafe class SchemaTable
 {
     /// <summary>
-    /// The table's name. No client table can have it, because SQLite reserves the <c>sqlite_</c> prefix.
+    /// The table's name. No client table can have this name, because SQLite reserves the <c>sqlite_</c> prefix.
     /// </summary>
     internal const string Name = "sqlite_graft_schema";
 
@@ -53,8 +53,8 @@ internal static unsafe class SchemaTable
             throw connection.Failed(code);
         }
 
-        // The first use makes the table declare its columns. Do that now, because an authorizer would take it for a
-        // schema change.
+        // A virtual table declares its columns on first use. Trigger that now, because an authorizer would mistake the
+        // declaration for a schema change.
         connection.Execute($"SELECT 1 FROM {Name} LIMIT 0");
     }
 

@@ -6,14 +6,16 @@ internal static class TableShape
     private static readonly string[] RowIdNames = ["rowid", "_rowid_", "oid"];
 
     /// <summary>
-    /// Returns a name by which the rowid can be read; null if there is no rowid, or columns shadow all of its names.
+    /// Returns a name by which the rowid can be read; null if the table has no rowid, or if columns shadow all three
+    /// rowid names.
     /// </summary>
     internal static string? RowIdOf(SqliteConnection connection, string table)
     {
         // In a WITHOUT ROWID table, the primary key index is the table itself and has no row in the schema.
         bool hasRowId =
             connection.Scalar(
-                $"SELECT 1 FROM pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS (SELECT 1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
+                $"SELECT 1 FROM pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS (SELECT "
+                    + "1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
             )
             is null;
         List<string> names = Column(connection, $"SELECT name FROM pragma_table_xinfo({Literal(table)})");

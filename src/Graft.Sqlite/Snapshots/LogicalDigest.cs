@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A digest of the database's contents as clients see them. It ignores page layout, free space and Graft's internal
-/// tables (docs/internals/sqlite.md, section 14).
+/// A digest of the database's contents as clients see them. The digest ignores page layout, free space and Graft's
+/// internal tables (docs/internals/sqlite.md, section 14).
 /// </summary>
 internal sealed class LogicalDigest(
     Reader reader,
@@ -49,12 +49,13 @@ internal sealed class LogicalDigest(
             cancellation.ThrowIfCancellationRequested();
             throw new SqliteException(
                 interrupted.Code,
-                "It held back the WAL for too long; the next comparison begins anew."
+                "The digest was canceled because it blocked WAL checkpoints for too long. "
+                    + "The next comparison will start over."
             );
         }
-        catch (SqliteException unread)
+        catch (SqliteException exception)
         {
-            failed?.Invoke(unread);
+            failed?.Invoke(exception);
             throw;
         }
 
@@ -67,7 +68,8 @@ internal sealed class LogicalDigest(
         await AddRowsAsync(connection, "PRAGMA application_id", cancellation);
         await AddRowsAsync(
             connection,
-            $"SELECT type, name, tbl_name, sql FROM sqlite_master WHERE tbl_name NOT LIKE '\\_graft\\_%' ESCAPE '\\' ORDER BY type, name",
+            $"SELECT type, name, tbl_name, sql FROM sqlite_master WHERE tbl_name NOT LIKE '\\_graft\\_%' ESCAPE "
+                + "'\\' ORDER BY type, name",
             cancellation
         );
         foreach (string table in Tables(connection))
@@ -83,18 +85,20 @@ internal sealed class LogicalDigest(
     private static List<string> Tables(SqliteConnection connection) =>
         TableShape.Column(
             connection,
-            "SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY name"
+            "SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND sql "
+                + "NOT LIKE 'CREATE VIRTUAL%' ORDER BY name"
         );
 
-    // A full scan in the order of the table's own b-tree: of the rowid, or of the primary key where there's none.
-    // A table may have as many columns as a result, which leaves no room for the rowid: then it is scanned twice.
+    // Returns a full scan in the order of the table's b-tree: by rowid, or by primary key if the table has no rowid. A
+    // table may have as many columns as a result set can hold. The rowid then does not fit, so the table is scanned
+    // twice.
     private static IEnumerable<string> SelectsOf(SqliteConnection connection, string table)
     {
         IEnumerable<string> columns = TableShape.StoredColumns(connection, table).Select(TableShape.Quoted);
         string? rowId = TableShape.RowIdOf(connection, table);
         return (rowId is null ? columns : columns.Prepend(rowId))
             .Chunk(FixedSettings.ColumnsMax)
-            .Select(some => $"SELECT {string.Join(", ", some)} FROM main.{TableShape.Quoted(table)} NOT INDEXED");
+            .Select(group => $"SELECT {string.Join(", ", group)} FROM main.{TableShape.Quoted(table)} NOT INDEXED");
     }
 
     private async ValueTask AddRowsAsync(SqliteConnection connection, string sql, CancellationToken cancellation)

@@ -30,7 +30,7 @@ internal static class OwnPages
     /// (<c>xferOptimization</c> in SQLite's insert.c).
     /// </remarks>
     /// <param name="database">
-    /// The database. It must not be in WAL mode, in which SQLite does not change the page format.
+    /// The database. WAL mode must be off, because SQLite cannot change the page format in that mode.
     /// </param>
     /// <param name="path">The file to create. It must not exist yet.</param>
     internal static void Copy(SqliteConnection database, string path) =>

@@ -35,20 +35,20 @@ internal sealed class SqliteImage(
     {
         try
         {
-            await WriteAsync(image, ThrowIfDamaged, cancellation);
+            await WriteAsync(image, ThrowIfCorrupt, cancellation);
         }
-        catch (SqliteException full) when (ResultCode.Primary(full.Code) == ResultCode.Full)
+        catch (SqliteException exception) when (ResultCode.Primary(exception.Code) == ResultCode.Full)
         {
             throw new DiskException(DiskError.NoSpace, "copy", "the database", "the disk is full");
         }
 
-        static void ThrowIfDamaged(SqliteConnection copy)
+        static void ThrowIfCorrupt(SqliteConnection copy)
         {
-            if (IntegrityCheck.Verdict(copy) is { } damage)
+            if (IntegrityCheck.Verdict(copy) is { } corruption)
             {
                 throw new SqliteException(
                     ResultCode.Corrupt,
-                    $"The database is damaged, and can't be a snapshot: {damage}"
+                    $"Cannot take a snapshot because the database is corrupt: {corruption}"
                 );
             }
         }
@@ -83,9 +83,9 @@ internal sealed class SqliteImage(
                         OwnPages.Copy(target, written);
                     }
                 }
-                catch (SqliteException uncopied)
+                catch (SqliteException exception)
                 {
-                    failed(uncopied);
+                    failed(exception);
                     throw;
                 }
             });
@@ -136,20 +136,21 @@ internal sealed class SqliteImage(
             {
                 DatabaseCopy.Copy(open.Connection, source, cancellation);
 
-                // Remove the internal tables, which a user's view, or a full-text index on one, could expose.
+                // Remove the internal tables. A user's view, or a full-text index on such a view, could expose their
+                // contents.
                 source.Execute(WriterSession.WithoutOwnTables);
             });
 
-            // Release the snapshot, as above. From here on only the copy is read, and the reader just provides its
-            // thread.
+            // Release the snapshot so that a slow consumer does not pin the WAL. From here on only the copy is read,
+            // and the reader just provides the thread.
             open.End();
             var text = new ArrayBufferWriter<byte>(CopyBytes);
             using IEnumerator<bool> statements = new SqlDump(source, tables, text).Write().GetEnumerator();
-            for (bool goesOn = true; goesOn; text.ResetWrittenCount())
+            for (bool hasMore = true; hasMore; text.ResetWrittenCount())
             {
                 await open.Worker.RunAsync(() =>
                 {
-                    while ((goesOn = statements.MoveNext()) && text.WrittenCount < CopyBytes) { }
+                    while ((hasMore = statements.MoveNext()) && text.WrittenCount < CopyBytes) { }
                 });
                 await target.WriteAsync(text.WrittenMemory, cancellation);
             }

@@ -3,6 +3,6 @@ namespace Graft.Sqlite;
 /// <summary>A cached prepared statement, for an SQL text that contains only that statement.</summary>
 /// <param name="Sql">The SQL text.</param>
 /// <param name="Statement">The prepared statement.</param>
-/// <param name="Traits">The traits that the authorizer saw when it was prepared.</param>
-/// <param name="Cost">The cost of preparing it, including the triggers that it fires.</param>
+/// <param name="Traits">The traits that the authorizer saw when the statement was prepared.</param>
+/// <param name="Cost">The cost of preparing the statement, including the triggers that it fires.</param>
 internal sealed record CachedStatement(byte[] Sql, SqliteStatement Statement, StatementTraits Traits, SqlCost Cost);

@@ -5,8 +5,8 @@ namespace Graft.Sqlite;
 /// <summary>Holds an item's parameter values and binds them to the item's statements in order.</summary>
 internal sealed class ParameterBinder
 {
-    // A client that expects a single SQLite connection sees the counters of its earlier requests. So its server passes
-    // them as parameters of the first item.
+    // A client that expects a single SQLite connection must see the last_insert_rowid() and changes() of its earlier
+    // requests. So the server passes those values as parameters of the first item.
     private static readonly byte[] LastRowIdName = [.. "graft_last_insert_rowid"u8];
     private static readonly byte[] ChangesName = [.. "graft_changes"u8];
 

@@ -19,11 +19,14 @@ internal sealed class StatementCache(int capacity) : IDisposable
     /// </summary>
     internal bool IsPaused { get; set; }
 
-    /// <summary>A trivial statement of the same connection. If set, the cache returns no expired statement.</summary>
+    /// <summary>
+    /// A trivial statement on the same connection, used to detect expiry. If set, the cache never returns an expired
+    /// statement.
+    /// </summary>
     /// <remarks>
     /// <c>ANALYZE</c> and some pragmas expire all statements of a connection (sqlite3ExpirePreparedStatements in
-    /// vdbeaux.c). SQLite recompiles an expired statement when it runs, under that run's limit on values, so it can
-    /// fail where a newly prepared statement succeeds. The probe expires together with the cached statements.
+    /// vdbeaux.c). SQLite recompiles an expired statement at the next run, under that run's value size limit, so the
+    /// statement can fail where a newly prepared one succeeds. The probe expires together with the cached statements.
     /// </remarks>
     internal SqliteStatement? ExpiryProbe { get; set; }
 

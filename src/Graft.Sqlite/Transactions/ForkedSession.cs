@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>A fork and its session, reused for one transaction after another.</summary>
+/// <summary>A fork of the database and the writer session on that fork, reused by successive transactions.</summary>
 /// <param name="store">The store that created the fork.</param>
 /// <param name="fork">The fork.</param>
 internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
@@ -39,10 +39,12 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
     /// <summary>Resets the fork to the latest commit. Call on the writer thread.</summary>
     internal void Renew(SqliteConnection writer) => fork.Renew(writer);
 
-    /// <summary>Sets up the next transaction. It starts in SQLite with its first call.</summary>
+    /// <summary>Sets up the next transaction, which starts in SQLite only at the first call.</summary>
     internal void Begin(in TransactionHead head, StatementRights? rights) => _next = (head, rights);
 
-    /// <summary>Returns the transaction, starting it if necessary. Call on the thread that runs its calls.</summary>
+    /// <summary>
+    /// Returns the transaction, starting it if necessary. Call on the thread that runs the transaction's calls.
+    /// </summary>
     /// <exception cref="SqliteException">The fork cannot be read.</exception>
     internal TransactionRun Run()
     {
@@ -55,7 +57,7 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
             (_next, _isReusable) = (null, true);
         }
 
-        return _run ?? throw new InvalidOperationException("Nothing has begun.");
+        return _run ?? throw new InvalidOperationException("No transaction has been started.");
     }
 
     /// <summary>
@@ -100,7 +102,7 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
                 _run!.RollBack();
             }
 
-            // If the connection still holds a snapshot, the next transaction would start from it.
+            // If the connection still holds a snapshot, the next transaction would start from stale data.
             _isReusable &= _session is not { Connection.IsReading: true };
         }
         catch (SqliteException)

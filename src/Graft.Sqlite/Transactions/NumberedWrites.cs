@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Sends writes exactly once, using a session's sequence numbers. If a response is lost, the write is resent with the
-/// same number, and the group returns the original result instead of applying it again.
+/// same number, and the group returns the original result instead of applying the write again.
 /// </summary>
 /// <param name="group">The group to write to.</param>
 /// <param name="time">The clock.</param>
@@ -18,7 +18,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
 
     private readonly WriteSession _session = new();
 
-    /// <summary>Sends a write until its outcome is known or the timeout expires.</summary>
+    /// <summary>Retries a write until the outcome is known or the timeout expires.</summary>
     /// <param name="write">Sends the write with the given deadline and sequence number.</param>
     /// <param name="timeout">The overall timeout. Zero means 10 seconds.</param>
     /// <param name="cancellation">Cancels the wait. The write may still take effect.</param>
@@ -33,18 +33,21 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
         CancellationToken cancellation
     )
     {
-        TimeSpan whole = timeout > TimeSpan.Zero ? timeout : DefaultTimeout;
+        TimeSpan totalTimeout = timeout > TimeSpan.Zero ? timeout : DefaultTimeout;
         long began = time.GetTimestamp();
         UnknownOutcomeException? unknown = null;
         RejectedException? last = null;
-        WriteOptions numbered = await NumberAsync(whole, cancellation);
+        WriteOptions numbered = await NumberAsync(totalTimeout, cancellation);
         while (true)
         {
-            TimeSpan left = whole - time.GetElapsedTime(began);
+            TimeSpan left = totalTimeout - time.GetElapsedTime(began);
             if (left <= TimeSpan.Zero)
             {
                 _session.LeaveUnresolved(numbered.Session, numbered.Sequence);
-                throw unknown ?? last ?? (Exception)new RejectedException(RejectReason.TimedOut, "The time was over.");
+                throw unknown
+                    ?? last
+                    ?? (Exception)
+                        new RejectedException(RejectReason.TimedOut, "The write timed out before it could be sent.");
             }
 
             try
@@ -68,13 +71,14 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 numbered = await NumberAsync(left, cancellation);
                 continue;
             }
-            catch (RejectedException passing)
-                when (passing.Reason is RejectReason.Superseded or RejectReason.NotLeader
-                    || (unknown is not null && WriteAttempt.IsPassing(passing.Reason))
+            catch (RejectedException transient)
+                when (transient.Reason is RejectReason.Superseded or RejectReason.NotLeader
+                    || (unknown is not null && WriteAttempt.IsPassing(transient.Reason))
                 )
             {
-                // A transient rejection, such as a leader change. It says nothing about the previous attempt.
-                last = passing;
+                // A transient rejection, such as a leader change, reveals nothing about the outcome of the previous
+                // attempt.
+                last = transient;
             }
             catch (RejectedException) when (unknown is not null)
             {
@@ -109,7 +113,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
             TimeSpan left = timeout - time.GetElapsedTime(began);
             if (left <= TimeSpan.Zero)
             {
-                throw new RejectedException(RejectReason.TimedOut, "No session was opened for the write in time.");
+                throw new RejectedException(RejectReason.TimedOut, "Timed out waiting for a session for the write.");
             }
 
             if (_session.Id != 0)
@@ -134,7 +138,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
         }
         catch (UnknownOutcomeException)
         {
-            // If a session was opened without our knowledge, it expires.
+            // The session may have been opened anyway. An unused session simply expires.
             await Task.Delay(Pause, time, CancellationToken.None);
             return null;
         }

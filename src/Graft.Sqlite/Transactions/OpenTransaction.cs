@@ -3,14 +3,14 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>An interactive transaction that is open on this node. Thread-safe; its calls are serialized.</summary>
-/// <param name="desk">The manager that owns it.</param>
-/// <param name="id">Its id on this node.</param>
-/// <param name="options">The options it was begun with.</param>
+/// <summary>An interactive transaction that is open on this node. Thread-safe; calls are serialized.</summary>
+/// <param name="manager">The manager that owns the transaction.</param>
+/// <param name="id">The transaction's id on this node.</param>
+/// <param name="options">The options that the transaction was begun with.</param>
 /// <param name="time">The clock.</param>
-#pragma warning disable CA1001 // The wait handle of _turn is never used, so it needs no disposal.
+#pragma warning disable CA1001 // The wait handle of _callLock is never used, so the semaphore needs no disposal.
 internal sealed class OpenTransaction(
-    TransactionManager desk,
+    TransactionManager manager,
     ulong id,
     SqlTransactionOptions options,
     TimeProvider time
@@ -22,25 +22,25 @@ internal sealed class OpenTransaction(
 
     private static readonly TimeSpan InterruptPause = TimeSpan.FromMilliseconds(20);
 
-    // Starts out held, until the transaction has begun.
-    private readonly SemaphoreSlim _turn = new(0, 1);
+    // Serializes the calls. Initially held, and released once the transaction has begun.
+    private readonly SemaphoreSlim _callLock = new(0, 1);
     private readonly List<string> _texts = [];
     private readonly long _began = time.GetTimestamp();
     private long _lastUsed = time.GetTimestamp();
     private readonly Lock _fork = new();
     private ForkedSession? _forked;
     private IRowIds? _ids;
-    private SqlFailure? _whyOver;
+    private SqlFailure? _endReason;
     private long _bytes;
     private int _users = 1;
 
-    /// <summary>Creates the error for a transaction whose fork is lost, so that it must be retried.</summary>
+    /// <summary>Creates the error for a transaction that has lost its fork and must be retried.</summary>
     /// <param name="detail">Additional information for the message.</param>
     internal static SqlFailure Gone(string detail = "") =>
         new(
             SqlFailure.OfRequest,
             ResultCode.BusySnapshot,
-            $"the copy of the database on which the transaction ran is gone{detail}; run it again"
+            $"the transaction's database snapshot was lost{detail}; retry the transaction"
         );
 
     internal ulong Id { get; } = id;
@@ -53,15 +53,17 @@ internal sealed class OpenTransaction(
 
     internal SqlTransactionOptions Options { get; } = options;
 
-    /// <summary>The user's account as it was when the transaction began.</summary>
+    /// <summary>The user's account at the start of the transaction.</summary>
     internal Account? Account { get; set; }
 
     /// <summary>Whether the transaction accepts calls and can be committed.</summary>
-    internal bool IsOpen => Volatile.Read(ref _whyOver) is null;
+    internal bool IsOpen => Volatile.Read(ref _endReason) is null;
 
-    /// <summary>The reason the transaction was aborted; null if it is open or its user ended it.</summary>
+    /// <summary>The reason the transaction was aborted; null if it is still open or was ended by the user.</summary>
     internal SqlFailure? WhyBroken =>
-        Volatile.Read(ref _whyOver) is { } why && !ReferenceEquals(why, TransactionRefusedException.Ended) ? why : null;
+        Volatile.Read(ref _endReason) is { } reason && !ReferenceEquals(reason, TransactionRefusedException.Ended)
+            ? reason
+            : null;
 
     /// <summary>Whether the last call succeeded and no statement so far may have written.</summary>
     internal bool HasOnlyRead { get; private set; }
@@ -69,28 +71,31 @@ internal sealed class OpenTransaction(
     /// <summary>The time since the transaction began.</summary>
     internal TimeSpan Age => time.GetElapsedTime(_began);
 
-    /// <summary>The time since its last use; zero while it is in use.</summary>
+    /// <summary>The time since the transaction was last used; zero while a call is running or waiting.</summary>
     internal TimeSpan IdleFor =>
         Volatile.Read(ref _users) > 0 ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _lastUsed));
 
-    /// <summary>Whether its fork is lost.</summary>
+    /// <summary>Whether the transaction's fork is lost.</summary>
     internal bool IsLost => Volatile.Read(ref _forked) is { IsLost: true };
 
-    /// <summary>The reason the transaction has expired; null if it has not.</summary>
+    /// <summary>The reason the transaction has expired; null if no time limit has been reached.</summary>
     internal string? WhyExpired
     {
         get
         {
-            TimeSpan life =
+            TimeSpan lifetime =
                 Options.LifeMax < SqlTransactionOptions.LifeCeiling
                     ? Options.LifeMax
                     : SqlTransactionOptions.LifeCeiling;
-            return Age >= life
-                    ? string.Create(CultureInfo.InvariantCulture, $"it was open for {life.TotalSeconds:0.#} s")
+            return Age >= lifetime
+                    ? string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"it reached the maximum duration of {lifetime.TotalSeconds:0.#} s"
+                    )
                 : IdleFor >= Options.IdleMax
                     ? string.Create(
                         CultureInfo.InvariantCulture,
-                        $"nothing came for {Options.IdleMax.TotalSeconds:0.#} s"
+                        $"it was idle for {Options.IdleMax.TotalSeconds:0.#} s"
                     )
                 : null;
         }
@@ -108,13 +113,13 @@ internal sealed class OpenTransaction(
     }
 
     /// <summary>
-    /// Called once the transaction has begun or failed to begin. Until then it can be neither used nor ended.
+    /// Called once the transaction has begun or failed to begin. Until then, calls and rollbacks wait.
     /// </summary>
     internal void Admit()
     {
         Volatile.Write(ref _lastUsed, time.GetTimestamp());
         Interlocked.Decrement(ref _users);
-        _turn.Release();
+        _callLock.Release();
     }
 
     /// <summary>Runs a call whose result has no size limit.</summary>
@@ -122,21 +127,21 @@ internal sealed class OpenTransaction(
     /// <inheritdoc cref="CallAsync(SqlRequest, int, CancellationToken)"/>
     internal async ValueTask<StreamingResult> StreamAsync(SqlRequest request, CancellationToken cancellation)
     {
-        ResultChunks pieces = desk.NewPieces();
+        ResultChunks chunks = manager.NewChunks();
         try
         {
-            ReadOnlyMemory<byte> last = await CallAsync(request, int.MaxValue, pieces, cancellation);
+            ReadOnlyMemory<byte> last = await CallAsync(request, int.MaxValue, chunks, cancellation);
             if (SqlAnswerCodec.IsRefused(last.Span))
             {
-                pieces.Restart();
+                chunks.Restart();
             }
 
-            pieces.End(last);
-            return new StreamingResult(pieces, Task.CompletedTask);
+            chunks.End(last);
+            return new StreamingResult(chunks, Task.CompletedTask);
         }
         catch
         {
-            pieces.Dispose();
+            chunks.Dispose();
             throw;
         }
     }
@@ -145,7 +150,7 @@ internal sealed class OpenTransaction(
     /// <param name="request">The statements. The request's user, step budget and result limit are ignored.</param>
     /// <param name="answerBytesMax">The maximum size of the result.</param>
     /// <param name="cancellation">Cancels the wait for an earlier call.</param>
-    /// <returns>The encoded result. If it rejects the whole call, the transaction is aborted.</returns>
+    /// <returns>The encoded result. If the whole call was rejected, the transaction is aborted.</returns>
     /// <exception cref="TransactionRefusedException">The transaction has ended.</exception>
     internal ValueTask<ReadOnlyMemory<byte>> CallAsync(
         SqlRequest request,
@@ -156,7 +161,7 @@ internal sealed class OpenTransaction(
     private async ValueTask<ReadOnlyMemory<byte>> CallAsync(
         SqlRequest request,
         int answerBytesMax,
-        ResultChunks? pieces,
+        ResultChunks? chunks,
         CancellationToken cancellation
     )
     {
@@ -165,45 +170,45 @@ internal sealed class OpenTransaction(
             async forked =>
             {
                 HasOnlyRead = false;
-                if (!desk.HasSameRights(this))
+                if (!manager.HasSameRights(this))
                 {
                     var changed = new SqlFailure(
                         SqlFailure.OfRequest,
                         ResultCode.BusySnapshot,
-                        $"the permissions of {Options.User} have changed; run the transaction again"
+                        $"the permissions of {Options.User} have changed; retry the transaction"
                     );
                     await CloseAsync(changed);
                     throw TransactionRefusedException.Of(changed);
                 }
 
                 _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
-                ReadOnlyMemory<byte> answer = default;
-                await desk.Workers.RunAsync(
-                    () => answer = forked.Run().Call(call, pieces),
-                    pieces is null ? TryHere(forked, run => run.TryCallShallow(call, out answer)) : null
+                ReadOnlyMemory<byte> result = default;
+                await manager.Workers.RunAsync(
+                    () => result = forked.Run().Call(call, chunks),
+                    chunks is null ? TryHere(forked, run => run.TryCallShallow(call, out result)) : null
                 );
                 if (!forked.IsActive)
                 {
-                    await CloseAsync(SqlAnswerCodec.Decode(answer).FirstFailure ?? TransactionRefusedException.Ended);
-                    return answer;
+                    await CloseAsync(SqlAnswerCodec.Decode(result).FirstFailure ?? TransactionRefusedException.Ended);
+                    return result;
                 }
 
-                SqlFailure? why =
+                SqlFailure? reason =
                     Options.IsReadOnly && forked.HasWritten
                         ? new SqlFailure(
                             SqlFailure.OfRequest,
                             ResultCode.ReadOnly,
                             "attempt to write a readonly database"
                         )
-                        : desk.WhyNotKeep(forked.Run().CommandBytes, ref _bytes, Options.Asker);
-                if (why is null)
+                        : manager.ReserveCallMemory(forked.Run().CommandBytes, ref _bytes, Options.Asker);
+                if (reason is null)
                 {
                     HasOnlyRead = !forked.HasWritten;
-                    return answer;
+                    return result;
                 }
 
-                await CloseAsync(why);
-                throw TransactionRefusedException.Of(why);
+                await CloseAsync(reason);
+                throw TransactionRefusedException.Of(reason);
             },
             cancellation
         );
@@ -219,26 +224,26 @@ internal sealed class OpenTransaction(
             async forked =>
             {
                 byte[]? command = null;
-                SqlFailure? why = null;
+                SqlFailure? reason = null;
                 if (forked.HasWritten)
                 {
-                    await desk.Workers.RunAsync(
+                    await manager.Workers.RunAsync(
                         () => Prepare(forked.Run()),
                         TryHere(forked, run => run.EndsShallow && Prepare(run))
                     );
                 }
 
-                if (why is null || !forked.IsActive)
+                if (reason is null || !forked.IsActive)
                 {
-                    await CloseAsync(why ?? TransactionRefusedException.Ended, keepsIds: command is not null);
+                    await CloseAsync(reason ?? TransactionRefusedException.Ended, keepsIds: command is not null);
                 }
 
-                return why is null ? command : throw TransactionRefusedException.Of(why);
+                return reason is null ? command : throw TransactionRefusedException.Of(reason);
 
                 bool Prepare(TransactionRun run)
                 {
-                    why = run.WhyNotCommit();
-                    if (why is null)
+                    reason = run.WhyNotCommit();
+                    if (reason is null)
                     {
                         command = run.Command();
                         forked.RollBack();
@@ -251,13 +256,13 @@ internal sealed class OpenTransaction(
         );
 
     /// <summary>Rolls back the transaction if it is open.</summary>
-    /// <param name="why">The error that later calls receive; null if the user requested the rollback.</param>
-    internal async ValueTask EndAsync(SqlFailure? why = null)
+    /// <param name="reason">The error that later calls receive; null if the user requested the rollback.</param>
+    internal async ValueTask EndAsync(SqlFailure? reason = null)
     {
-        Task turn = _turn.WaitAsync(CancellationToken.None);
-        while (why is null && !turn.IsCompleted)
+        Task lockTask = _callLock.WaitAsync(CancellationToken.None);
+        while (reason is null && !lockTask.IsCompleted)
         {
-            // The running statement's result is no longer wanted.
+            // The running statement's result is not needed, so interrupt the statement.
             lock (_fork)
             {
                 _forked?.Interrupt();
@@ -265,7 +270,7 @@ internal sealed class OpenTransaction(
 
             try
             {
-                await turn.WaitAsync(InterruptPause, time);
+                await lockTask.WaitAsync(InterruptPause, time);
             }
             catch (TimeoutException)
             {
@@ -273,36 +278,39 @@ internal sealed class OpenTransaction(
             }
         }
 
-        await turn;
+        await lockTask;
         try
         {
-            await CloseAsync(why ?? TransactionRefusedException.Ended);
+            await CloseAsync(reason ?? TransactionRefusedException.Ended);
         }
         finally
         {
-            _turn.Release();
+            _callLock.Release();
         }
     }
 
-    /// <summary>Records the transaction's outcome and releases its unused rowids.</summary>
-    /// <param name="failure">The reason it was not committed; null if it was, or if the outcome is unknown.</param>
-    /// <param name="isCommitted">Whether it was committed.</param>
+    /// <summary>Records the transaction's outcome and releases the unused rowids.</summary>
+    /// <param name="failure">
+    /// The reason the transaction was not committed; null after a commit, or if the outcome is unknown.
+    /// </param>
+    /// <param name="isCommitted">Whether the transaction was committed.</param>
     internal void Settle(SqlFailure? failure, bool isCommitted = false)
     {
         Interlocked.Exchange(ref _ids, null)?.Dispose();
-        desk.Remove(this);
+        manager.Remove(this);
         if (isCommitted)
         {
-            desk.RecordCommit();
+            manager.RecordCommit();
         }
 
         if (failure is { Code: ResultCode.BusySnapshot })
         {
-            desk.RecordConflict(ConflictTable.Find(failure.Message, _texts));
+            manager.RecordConflict(ConflictTable.Find(failure.Message, _texts));
         }
     }
 
-    // Handing off to another thread and back takes longer than most statements.
+    // Returns a function that tries the work on the caller's thread, if the options allow that. Handing off to another
+    // thread and back takes longer than most statements.
     private Func<bool>? TryHere(ForkedSession forked, Func<TransactionRun, bool> work) =>
         Options.MayHoldThread?.Invoke() == true ? () => forked.TryRunShallow(work) : null;
 
@@ -311,22 +319,24 @@ internal sealed class OpenTransaction(
         Interlocked.Increment(ref _users);
         try
         {
-            await _turn.WaitAsync(cancellation);
+            await _callLock.WaitAsync(cancellation);
             try
             {
-                return _whyOver is { } over ? throw TransactionRefusedException.Of(over) : await work(_forked!);
+                return _endReason is { } endReason
+                    ? throw TransactionRefusedException.Of(endReason)
+                    : await work(_forked!);
             }
-            catch (SqliteException lost)
+            catch (SqliteException exception)
             {
                 _forked?.MarkBroken();
-                desk.Failed?.Invoke(lost);
-                SqlFailure conflict = Gone($" ({lost.Message})");
+                manager.Failed?.Invoke(exception);
+                SqlFailure conflict = Gone($" ({exception.Message})");
                 await CloseAsync(conflict);
                 throw TransactionRefusedException.Of(conflict);
             }
             finally
             {
-                _turn.Release();
+                _callLock.Release();
             }
         }
         finally
@@ -336,15 +346,15 @@ internal sealed class OpenTransaction(
         }
     }
 
-    private async ValueTask CloseAsync(SqlFailure why, bool keepsIds = false)
+    private async ValueTask CloseAsync(SqlFailure reason, bool keepsIds = false)
     {
-        if (_whyOver is not null)
+        if (_endReason is not null)
         {
             return;
         }
 
-        Volatile.Write(ref _whyOver, why);
-        desk.Forget(ref _bytes, Options.Asker);
+        Volatile.Write(ref _endReason, reason);
+        manager.Forget(ref _bytes, Options.Asker);
         ForkedSession? forked;
         lock (_fork)
         {
@@ -354,12 +364,12 @@ internal sealed class OpenTransaction(
 
         if (forked is not null)
         {
-            await desk.TakeBackAsync(forked);
+            await manager.TakeBackAsync(forked);
         }
 
         if (!keepsIds)
         {
-            Settle(why);
+            Settle(reason);
         }
     }
 }

@@ -1,17 +1,17 @@
 namespace Graft.Sqlite;
 
 /// <summary>A large result that a remote client fetches one part at a time.</summary>
-/// <param name="answer">The result.</param>
-/// <param name="asker">The principal that requested it.</param>
+/// <param name="result">The result.</param>
+/// <param name="asker">The principal that requested the result.</param>
 /// <param name="user">The account whose permissions applied.</param>
-internal sealed class PagedResult(StreamingResult answer, QueryPrincipal asker, string? user) : IAsyncDisposable
+internal sealed class PagedResult(StreamingResult result, QueryPrincipal asker, string? user) : IAsyncDisposable
 {
     // Half of the size that one call can carry.
     private const int PartBytesMax = 8 << 20;
 
     private readonly Lock _gate = new();
     private ReadOnlyMemory<byte> _rest;
-    private bool _isLastPiece;
+    private bool _isLastChunk;
     private bool _hasNext = true;
     private Task<AnswerPart>? _part;
     private long _number = -1;
@@ -33,10 +33,12 @@ internal sealed class PagedResult(StreamingResult answer, QueryPrincipal asker, 
     }
 
     /// <summary>
-    /// Returns a part, without its node and id filled in. The client may request the last part again.
+    /// Returns a part, with the node and id left unset. The client may request the most recent part again.
     /// </summary>
     /// <param name="number">The zero-based part number.</param>
-    /// <exception cref="SqlFormatException">The number is neither that of the last part nor of the next.</exception>
+    /// <exception cref="SqlFormatException">
+    /// The number identifies neither the most recent part nor the next one.
+    /// </exception>
     /// <exception cref="QueryFailedException">The database could not be read.</exception>
     internal Task<AnswerPart> PartAsync(long number)
     {
@@ -51,24 +53,24 @@ internal sealed class PagedResult(StreamingResult answer, QueryPrincipal asker, 
             return number == _number
                 ? _part!
                 : throw new SqlFormatException(
-                    $"Expected a question for part {_number} or the next one of an answer, found {number}."
+                    $"Expected a request for part {_number} of the result or for the next part, but got part {number}."
                 );
         }
     }
 
-    public ValueTask DisposeAsync() => answer.DisposeAsync();
+    public ValueTask DisposeAsync() => result.DisposeAsync();
 
     private async Task<AnswerPart> TakeAsync()
     {
         if (_rest.IsEmpty)
         {
-            (_rest, _isLastPiece) = await answer.TakeAsync();
+            (_rest, _isLastChunk) = await result.TakeAsync();
         }
 
         bool isCut = _rest.Length > PartBytesMax;
         ReadOnlyMemory<byte> part = isCut ? _rest[..PartBytesMax] : _rest;
         _rest = _rest[part.Length..];
-        bool hasMore = isCut || !_isLastPiece;
+        bool hasMore = isCut || !_isLastChunk;
         lock (_gate)
         {
             _hasNext = hasMore;

@@ -3,18 +3,18 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>The large results that remote clients have not yet fetched completely. Thread-safe.</summary>
-/// <param name="draw">Generates an unguessable id.</param>
+/// <param name="newId">Generates an unguessable id.</param>
 /// <param name="time">The clock.</param>
-internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
+internal sealed class PagedResults(Func<ulong> newId, TimeProvider time)
 {
     private const int KeptMax = 1000;
 
-    /// <summary>A result is discarded if it is not requested for this long.</summary>
+    /// <summary>A result is discarded after this long without a request.</summary>
     internal static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, (PagedResult Answer, ITimer Timer)> _kept = [];
-    private bool _isOver;
+    private bool _isClosed;
 
     /// <summary>This node's id.</summary>
     internal NodeId Self { get; set; }
@@ -31,25 +31,25 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
         }
     }
 
-    /// <summary>Returns the reason another result cannot be started; null if it can.</summary>
+    /// <summary>Returns the reason another result cannot be started; null if the limits allow one more.</summary>
     internal SqlFailure? WhyNot(QueryPrincipal asker)
     {
         lock (_gate)
         {
-            return _kept.Count < KeptMax && _kept.Values.Count(one => one.Answer.Asker == asker) < KeptMax / 2
+            return _kept.Count < KeptMax && _kept.Values.Count(entry => entry.Answer.Asker == asker) < KeptMax / 2
                 ? null
                 : new SqlFailure(
                     SqlFailure.OfRequest,
                     ResultCode.Busy,
-                    $"{_kept.Count} long answers wait on this node to be taken, and {KeptMax} may. One user at one "
-                        + "address may have half of them"
+                    $"too many large results are waiting to be fetched from this node ({_kept.Count} waiting, limit "
+                        + $"{KeptMax}). One user at one address may use at most half of the limit"
                 );
         }
     }
 
     /// <summary>Returns the first part of a result, and keeps the rest if there is more.</summary>
     /// <param name="running">The result.</param>
-    /// <param name="asker">The principal that requested it.</param>
+    /// <param name="asker">The principal that requested the result.</param>
     /// <param name="user">The account whose permissions apply.</param>
     /// <param name="cancellation">Cancels the query while the first part is being produced.</param>
     /// <exception cref="QueryFailedException">The database could not be read.</exception>
@@ -61,25 +61,25 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
         CancellationToken cancellation = default
     )
     {
-        var answer = new PagedResult(running, asker, user);
+        var result = new PagedResult(running, asker, user);
         bool isKept = false;
         try
         {
             AnswerPart first;
-            await using (cancellation.UnsafeRegister(static ended => ((StreamingResult)ended!).Abandon(), running))
+            await using (cancellation.UnsafeRegister(static state => ((StreamingResult)state!).Abandon(), running))
             {
-                first = await answer.PartAsync(0);
+                first = await result.PartAsync(0);
             }
 
-            ulong id = first.HasMore ? draw() : 0;
-            isKept = first.HasMore && Keep(id, answer);
+            ulong id = first.HasMore ? newId() : 0;
+            isKept = first.HasMore && Keep(id, result);
             return (first with { Node = Self, Id = id }).Encode();
         }
         finally
         {
             if (!isKept)
             {
-                await answer.DisposeAsync();
+                await result.DisposeAsync();
             }
         }
     }
@@ -89,7 +89,7 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
     /// <inheritdoc cref="PagedResult.PartAsync" path="/exception"/>
     internal async ValueTask<ReadOnlyMemory<byte>?> ContinueAsync(ulong id, long number, string? user)
     {
-        PagedResult answer;
+        PagedResult result;
         lock (_gate)
         {
             if (!_kept.TryGetValue(id, out (PagedResult Answer, ITimer Timer) kept) || kept.Answer.User != user)
@@ -98,10 +98,10 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
             }
 
             kept.Timer.Change(IdleMax, Timeout.InfiniteTimeSpan);
-            answer = kept.Answer;
+            result = kept.Answer;
         }
 
-        return (await answer.PartAsync(number) with { Node = Self, Id = id }).Encode();
+        return (await result.PartAsync(number) with { Node = Self, Id = id }).Encode();
     }
 
     /// <summary>Discards a result.</summary>
@@ -121,7 +121,7 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
     {
         lock (_gate)
         {
-            _isOver = true;
+            _isClosed = true;
             foreach (ulong id in _kept.Keys.ToArray())
             {
                 Forget_NeedsLock(id);
@@ -129,19 +129,19 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
         }
     }
 
-    private bool Keep(ulong id, PagedResult answer)
+    private bool Keep(ulong id, PagedResult result)
     {
         lock (_gate)
         {
-            if (!_isOver)
+            if (!_isClosed)
             {
                 _kept.Add(
                     id,
-                    (answer, time.CreateTimer(_ => OnIdleTimer(id), null, IdleMax, Timeout.InfiniteTimeSpan))
+                    (result, time.CreateTimer(_ => OnIdleTimer(id), null, IdleMax, Timeout.InfiniteTimeSpan))
                 );
             }
 
-            return !_isOver;
+            return !_isClosed;
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class PagedResults(Func<ulong> draw, TimeProvider time)
         }
     }
 
-    // The result's reader may still be running. Don't wait for it.
+    // The result's reader may still be running, so don't wait for the disposal.
     private void Forget_NeedsLock(ulong id)
     {
         if (_kept.Remove(id, out (PagedResult Answer, ITimer Timer) kept))

@@ -4,35 +4,36 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Handles calls from remote clients that have a transaction on this node or are fetching a large result from it.
+/// Handles calls from remote clients that have a transaction open on this node or are fetching a large result.
 /// </summary>
-/// <param name="desk">The open transactions.</param>
+/// <param name="manager">The open transactions.</param>
 /// <param name="queries">Runs queries.</param>
-/// <param name="answers">The partially fetched results.</param>
-internal sealed class RemoteCalls(TransactionManager desk, QueryService queries, PagedResults answers)
+/// <param name="results">The partially fetched results.</param>
+internal sealed class RemoteCalls(TransactionManager manager, QueryService queries, PagedResults results)
 {
     private const int AnswerBytesMax = 16 << 20;
 
     /// <summary>The transactions that are open on this node.</summary>
-    internal TransactionManager Transactions => desk;
+    internal TransactionManager Transactions => manager;
 
     /// <summary>This node's id.</summary>
     internal NodeId Self
     {
-        get => answers.Self;
-        set => answers.Self = value;
+        get => results.Self;
+        set => results.Self = value;
     }
 
     /// <summary>The number of partially fetched results.</summary>
-    internal int LongAnswerCount => answers.Count;
+    internal int PagedResultCount => results.Count;
 
     /// <summary>Called when the node stops.</summary>
-    internal void End() => answers.End();
+    internal void End() => results.End();
 
     /// <summary>
-    /// Handles a call. To begin a transaction or a read, it is invoked once the state has the requested consistency.
+    /// Handles a call. A call that begins a transaction or a read arrives here only once the state has the requested
+    /// consistency.
     /// </summary>
-    /// <param name="query">The query without its kind.</param>
+    /// <param name="query">The query body, without the query kind.</param>
     /// <param name="asker">The requesting principal.</param>
     /// <param name="user">The account whose permissions apply; null if unrestricted.</param>
     /// <param name="cancellation">
@@ -73,29 +74,29 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
         if (call.Node != Self.Value)
         {
             // This makes the client try the next node.
-            string what = call.Kind is RemoteCallKind.GoOn or RemoteCallKind.Forget
-                ? "The answer is on"
+            string location = call.Kind is RemoteCallKind.GoOn or RemoteCallKind.Forget
+                ? "The result is on"
                 : "The transaction is open on";
             throw new ReadFailedException(
                 RejectReason.NotLeader,
-                $"{what} {new NodeId(call.Node)}, and this is {Self}."
+                $"{location} {new NodeId(call.Node)}, but this node is {Self}."
             );
         }
 
         if (call.Kind == RemoteCallKind.GoOn)
         {
-            return await answers.ContinueAsync(call.Id, call.Number, user) is { } part
+            return await results.ContinueAsync(call.Id, call.Number, user) is { } part
                 ? RemoteCall.EncodeAnswer(part.Span)
                 : Forgotten;
         }
 
         if (call.Kind == RemoteCallKind.Forget)
         {
-            answers.Forget(call.Id, user);
+            results.Forget(call.Id, user);
             return RemoteCall.EncodeAnswer([]);
         }
 
-        if (desk.Find(call.Id) is not { } transaction || transaction.Options.User != user)
+        if (manager.Find(call.Id) is not { } transaction || transaction.Options.User != user)
         {
             return call.Kind == RemoteCallKind.End ? RemoteCall.EncodeAnswer([]) : Gone;
         }
@@ -104,9 +105,9 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
         {
             return await transaction.Repeated.RunAsync(call.Number, () => RunAsync(transaction, call, asker));
         }
-        catch (TransactionRefusedException refused)
+        catch (TransactionRefusedException exception)
         {
-            return RemoteCall.EncodeRefusal(refused.Failure, transaction.IsOpen);
+            return RemoteCall.EncodeRefusal(exception.Failure, transaction.IsOpen);
         }
     }
 
@@ -115,7 +116,8 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
             new SqlFailure(
                 SqlFailure.OfRequest,
                 ResultCode.BusySnapshot,
-                "the transaction isn't open any more: it was rolled back, or its node was started anew; run it again"
+                "the transaction is no longer open, because it was rolled back or the node restarted; "
+                    + "retry the transaction"
             ),
             isOpen: false
         );
@@ -125,7 +127,8 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
             new SqlFailure(
                 SqlFailure.OfRequest,
                 ResultCode.Busy,
-                $"nobody has asked for it for {PagedResults.IdleMax.TotalSeconds} s, or the node was started anew"
+                $"the result expired after {PagedResults.IdleMax.TotalSeconds} s without a request, or the "
+                    + "node restarted"
             ),
             isOpen: true
         );
@@ -141,14 +144,16 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
     {
         if (user is not null && query.User is not null)
         {
-            throw new SqlFormatException("Expected a query without a user: it has the rights of the login.");
+            throw new SqlFormatException(
+                "The query must not specify a user, because it runs with the permissions of the authenticated user."
+            );
         }
 
-        return answers.WhyNot(query.Asker) is { } full
-            ? RemoteCall.EncodeRefusal(full, isOpen: true)
+        return results.WhyNot(query.Asker) is { } limitError
+            ? RemoteCall.EncodeRefusal(limitError, isOpen: true)
             : RemoteCall.EncodeAnswer(
                 (
-                    await answers.BeginAsync(
+                    await results.BeginAsync(
                         queries.Begin(query with { User = user ?? query.User }, CancellationToken.None),
                         query.Asker,
                         user,
@@ -174,8 +179,8 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
                 );
                 return RemoteCall.EncodeAnswer(answer.Span, transaction.HasOnlyRead);
             case RemoteCallKind.Stream:
-                return answers.WhyNot(asker) is { } full
-                    ? RemoteCall.EncodeRefusal(full, isOpen: true)
+                return results.WhyNot(asker) is { } limitError
+                    ? RemoteCall.EncodeRefusal(limitError, isOpen: true)
                     : RemoteCall.EncodeAnswer(
                         (await StreamAsync(transaction, StatementsOf(call.Body), asker)).Span,
                         transaction.HasOnlyRead
@@ -195,7 +200,7 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
         SqlRequest request,
         QueryPrincipal asker
     ) =>
-        await answers.BeginAsync(
+        await results.BeginAsync(
             await transaction.StreamAsync(request, CancellationToken.None),
             asker,
             transaction.Options.User
@@ -208,14 +213,14 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
         CancellationToken cancellation
     )
     {
-        if (first is not null && answers.WhyNot(asker) is { } full)
+        if (first is not null && results.WhyNot(asker) is { } limitError)
         {
-            return RemoteCall.EncodeRefusal(full, isOpen: false);
+            return RemoteCall.EncodeRefusal(limitError, isOpen: false);
         }
 
         try
         {
-            OpenTransaction transaction = await desk.BeginAsync(options);
+            OpenTransaction transaction = await manager.BeginAsync(options);
             byte[] name = new byte[2 * sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(name, Self.Value);
             BinaryPrimitives.WriteUInt64LittleEndian(name.AsSpan(sizeof(ulong)), transaction.Id);
@@ -231,21 +236,21 @@ internal sealed class RemoteCalls(TransactionManager desk, QueryService queries,
                 answer = [.. name, .. (await StreamAsync(transaction, first, asker)).Span];
             }
 
-            // An interrupted statement also returns a result, and its transaction stays open until the rollback
+            // An interrupted statement also returns a result, and the transaction stays open until the rollback
             // completes.
             await ending;
             return transaction.IsOpen || !cancellation.IsCancellationRequested
                 ? RemoteCall.EncodeAnswer(answer, transaction.HasOnlyRead)
                 : throw TransactionRefusedException.Of(TransactionRefusedException.Ended);
         }
-        catch (TransactionRefusedException refused)
+        catch (TransactionRefusedException exception)
         {
-            return RemoteCall.EncodeRefusal(refused.Failure, isOpen: false);
+            return RemoteCall.EncodeRefusal(exception.Failure, isOpen: false);
         }
-        catch (RejectedException many)
+        catch (RejectedException overloaded)
         {
             return RemoteCall.EncodeRefusal(
-                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, many.Message),
+                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, overloaded.Message),
                 isOpen: false
             );
         }

@@ -12,13 +12,13 @@ internal sealed class RepeatedCalls
 
     private readonly Lock _gate = new();
     private long _number;
-    private Task<ReadOnlyMemory<byte>>? _answer;
+    private Task<ReadOnlyMemory<byte>>? _result;
 
     /// <summary>Runs a call, unless it is a duplicate.</summary>
     /// <param name="number">The call's sequence number, one more than the previous call's.</param>
     /// <param name="run">Runs the call.</param>
     /// <exception cref="TransactionConflictException">
-    /// The call is a duplicate, and its result is no longer kept.
+    /// The call is a duplicate, and the original result has been dropped.
     /// </exception>
     internal Task<ReadOnlyMemory<byte>> RunAsync(long number, Func<Task<ReadOnlyMemory<byte>>> run)
     {
@@ -26,25 +26,23 @@ internal sealed class RepeatedCalls
         {
             if (number > _number)
             {
-                (_number, _answer) = (number, run());
+                (_number, _result) = (number, run());
             }
 
-            return number == _number && _answer is { } answer
-                ? answer
-                : throw new TransactionConflictException(
-                    "the answer to a statement was lost; run the transaction again"
-                );
+            return number == _number && _result is { } result
+                ? result
+                : throw new TransactionConflictException("the response to a statement was lost; retry the transaction");
         }
     }
 
     /// <summary>Drops a large cached result once the transaction has been idle for a while.</summary>
-    internal void ForgetLong()
+    internal void DropLargeResult()
     {
         lock (_gate)
         {
-            if (_answer is { IsCompletedSuccessfully: true, Result.Length: > ShortBytes })
+            if (_result is { IsCompletedSuccessfully: true, Result.Length: > ShortBytes })
             {
-                _answer = null;
+                _result = null;
             }
         }
     }

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Manages the interactive transactions that are open on this node. Each runs on a fork of the database, and is rolled
-/// back when it expires. Thread-safe.
+/// back on expiry. Thread-safe.
 /// </summary>
 /// <param name="database">Returns the current database. Called on the writer thread.</param>
 /// <param name="writer">The writer thread.</param>
@@ -28,14 +28,14 @@ internal sealed class TransactionManager(
     // The limit on the recorded calls of all transactions, which are kept until they commit.
     private const long RecordedBytesMax = 256 << 20;
 
-    // The number of idle sessions kept for reuse. Each takes a few hundred KiB with its fork. More are kept only while
-    // they are reused constantly.
+    // The number of idle sessions kept for reuse. Each takes a few hundred KiB, including the fork. More are kept only
+    // while they are reused constantly.
     private const int IdleMax = 16;
 
     // The maximum number of tables whose conflicts are counted separately.
     private const int TablesMax = 100;
 
-    // If the wall clock moves this far relative to the monotonic clock, it is assumed to have been set.
+    // If the wall clock moves this far relative to the monotonic clock, assume that the wall clock was adjusted.
     private static readonly TimeSpan ClockSetMin = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan SweepPause = TimeSpan.FromSeconds(1);
@@ -56,7 +56,7 @@ internal sealed class TransactionManager(
     private bool _isSweeping;
     private long _committed;
     private long _expired;
-    private ulong _drawn;
+    private ulong _lastRandom;
 
     /// <summary>Called for each error that the client did not cause.</summary>
     internal Action<SqliteException>? Failed { get; init; }
@@ -75,7 +75,7 @@ internal sealed class TransactionManager(
         {
             return new TransactionCounts(
                 _open.Count,
-                _open.Count == 0 ? TimeSpan.Zero : _open.Values.Max(static one => one.Age),
+                _open.Count == 0 ? TimeSpan.Zero : _open.Values.Max(static transaction => transaction.Age),
                 savedBytes,
                 _committed,
                 _conflicts.Values.Sum(),
@@ -86,7 +86,8 @@ internal sealed class TransactionManager(
     }
 
     /// <summary>
-    /// Begins a transaction on the latest commit. It does not see entries that are applied after this call.
+    /// Begins a transaction on the latest commit. The transaction does not see entries that are applied after this
+    /// call.
     /// </summary>
     /// <exception cref="OverloadedException">The limit on open transactions has been reached.</exception>
     /// <exception cref="TransactionRefusedException">Some members do not support interactive transactions.</exception>
@@ -118,7 +119,7 @@ internal sealed class TransactionManager(
     }
 
     /// <summary>Creates the chunk queue for a call's result.</summary>
-    internal ResultChunks NewPieces() => new(newScratch, time, waits: false);
+    internal ResultChunks NewChunks() => new(newScratch, time, waits: false);
 
     /// <summary>Returns the randomized backoff before retrying a transaction that had a conflict.</summary>
     /// <param name="attempts">The number of attempts so far.</param>
@@ -137,29 +138,29 @@ internal sealed class TransactionManager(
         );
 
     /// <summary>Reserves memory for a transaction's recorded calls.</summary>
-    /// <param name="bytes">Their total size so far.</param>
-    /// <param name="taken">The size already reserved, which this updates.</param>
+    /// <param name="bytes">The total size of the calls so far.</param>
+    /// <param name="reserved">The size already reserved, which this method updates.</param>
     /// <param name="asker">The transaction's principal.</param>
     /// <returns>The reason the calls cannot be kept; null if they can.</returns>
-    internal SqlFailure? WhyNotKeep(long bytes, ref long taken, (string User, string Address)? asker)
+    internal SqlFailure? ReserveCallMemory(long bytes, ref long reserved, (string User, string Address)? asker)
     {
-        string? full = _memory.Add(bytes - taken, asker);
-        taken = bytes;
+        string? reason = _memory.Add(bytes - reserved, asker);
+        reserved = bytes;
         return bytes > SqlParts.CommandBytesMax
                 ? new SqlFailure(
                     SqlFailure.OfRequest,
                     ResultCode.TooBig,
-                    "the transaction is longer than a request may be; commit more often"
+                    "the transaction exceeds the maximum request size; commit more often"
                 )
-            : full is not null ? new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, full)
+            : reason is not null ? new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, reason)
             : null;
     }
 
     /// <summary>Releases a transaction's memory reservation.</summary>
-    internal void Forget(ref long taken, (string User, string Address)? asker)
+    internal void Forget(ref long reserved, (string User, string Address)? asker)
     {
-        _memory.Add(-taken, asker);
-        taken = 0;
+        _memory.Add(-reserved, asker);
+        reserved = 0;
     }
 
     /// <summary>Finds a transaction that is open on this node or being committed.</summary>
@@ -179,7 +180,7 @@ internal sealed class TransactionManager(
             await Workers.RunAsync(forked.RollBack);
         }
 
-        // An idle fork reads nothing, so no pages need to be retained for it.
+        // An idle fork reads nothing, so the writer can stop retaining old pages for it.
         forked.Suspend();
         bool isKept;
         lock (_gate)
@@ -221,7 +222,7 @@ internal sealed class TransactionManager(
     {
         lock (_gate)
         {
-            // Bound the list: clients choose the names, and it is included in every status response.
+            // Bound the list, because clients choose the table names and every status response includes them.
             table = _conflicts.Count < TablesMax || _conflicts.ContainsKey(table) ? table : "others";
             _conflicts[table] = _conflicts.GetValueOrDefault(table) + 1;
         }
@@ -233,7 +234,8 @@ internal sealed class TransactionManager(
         Stop();
         if (!inline)
         {
-            // Not in a simulation, where the process may already be dead and would never continue.
+            // Don't wait in a simulation, where the simulated process may already be dead and the sweep would never
+            // finish.
             await _sweeping;
         }
 
@@ -265,12 +267,15 @@ internal sealed class TransactionManager(
             ObjectDisposedException.ThrowIf(_ended.IsCancellationRequested, this);
             if (
                 _open.Count >= OpenMax
-                || (options.Asker is { } asker && _open.Values.Count(one => one.Options.Asker == asker) >= OpenMax / 2)
+                || (
+                    options.Asker is { } asker
+                    && _open.Values.Count(other => other.Options.Asker == asker) >= OpenMax / 2
+                )
             )
             {
                 throw new OverloadedException(
-                    $"{_open.Count} transactions are open on this node, and {OpenMax} may be. One user at one address "
-                        + $"may have half of them",
+                    $"too many open transactions on this node ({_open.Count} open, limit {OpenMax}). "
+                        + "One user at one address may use at most half of the limit",
                     SweepPause
                 );
             }
@@ -306,8 +311,8 @@ internal sealed class TransactionManager(
                 new SqlFailure(
                     SqlFailure.OfRequest,
                     ResultCode.Error,
-                    "transactions can stay open once all nodes run a release that has them; until then, send all "
-                        + "statements of one together"
+                    "interactive transactions are not supported until all nodes run a release with this feature; "
+                        + "until then, send the whole transaction in one request"
                 )
             );
         }
@@ -324,8 +329,8 @@ internal sealed class TransactionManager(
             forked = new ForkedSession(open.Forks, open.Forks.Take(connection));
         }
 
-        // This node's clock may lag the log's, so use the later of the two. But if the clock was set since, the log's
-        // time may have been ahead.
+        // This node's clock may lag the log's time, so use the later of the two. But if the clock was adjusted since
+        // the last apply, the log's time may be too far ahead, so use the clock.
         DateTimeOffset now = time.GetUtcNow();
         bool wasSet =
             open.Session.Rules.FollowsClock
@@ -343,11 +348,14 @@ internal sealed class TransactionManager(
 
     private TimeSpan MeasureClockOffset() => time.GetUtcNow() - DateTimeOffset.UnixEpoch - time.GetElapsedTime(_begun);
 
-    // A simulation must be deterministic. Its clock has a different origin after each restart, so ids are not reused.
+    // A simulation must be deterministic. The simulated clock has a different origin after each restart, so ids are not
+    // reused.
     private ulong NextRandom() =>
-        inline ? _drawn = new EntryRandom(_drawn ^ unchecked((ulong)time.GetTimestamp())).Next() : NextSecure();
+        inline
+            ? _lastRandom = new EntryRandom(_lastRandom ^ unchecked((ulong)time.GetTimestamp())).Next()
+            : NextSecure();
 
-#pragma warning disable RS0030 // The id grants access to a transaction, so it must be unguessable.
+#pragma warning disable RS0030 // The id grants access to a transaction and must be unguessable.
     private static ulong NextSecure() =>
         BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 #pragma warning restore RS0030
@@ -399,7 +407,7 @@ internal sealed class TransactionManager(
     {
         if (transaction.IdleFor >= ResultLifetime)
         {
-            transaction.Repeated.ForgetLong();
+            transaction.Repeated.DropLargeResult();
         }
 
         if (transaction.IsEnding)
@@ -411,28 +419,29 @@ internal sealed class TransactionManager(
         {
             End(transaction, OpenTransaction.Gone());
         }
-        else if (transaction.WhyExpired is { } why)
+        else if (transaction.WhyExpired is { } reason)
         {
             _expired += transaction.IsOpen ? 1 : 0;
             End(
                 transaction,
-                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, $"the transaction was rolled back: {why}")
+                new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, $"the transaction was rolled back: {reason}")
             );
         }
     }
 
-    // Ending waits for the transaction's running call. Don't await it, so that other expired transactions are not
-    // delayed.
-    private static void End(OpenTransaction transaction, SqlFailure why)
+    // Ending a transaction waits for the running call. Don't await that here, so that other expired transactions are
+    // not delayed.
+    private static void End(OpenTransaction transaction, SqlFailure reason)
     {
         transaction.IsEnding = true;
         _ = EndAsync();
 
         async Task EndAsync()
         {
-            await transaction.EndAsync(why);
+            await transaction.EndAsync(reason);
 
-            // A transaction that is being committed elsewhere is no longer open, and its outcome may never be reported.
+            // A transaction that is being committed elsewhere is already closed, and the client may never report the
+            // outcome.
             transaction.Settle(failure: null);
         }
     }

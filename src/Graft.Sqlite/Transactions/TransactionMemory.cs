@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The memory budget for the recorded calls of open transactions, which are kept until they commit. One user at one
-/// address may use at most three quarters of it. Thread-safe.
+/// The memory budget for the recorded calls of open transactions, which are kept until commit. One user at one address
+/// may use at most three quarters of the budget. Thread-safe.
 /// </summary>
 /// <param name="bytesMax">The total budget.</param>
 internal sealed class TransactionMemory(long bytesMax)
@@ -21,19 +21,19 @@ internal sealed class TransactionMemory(long bytesMax)
         {
             _all += bytes;
             long own = 0;
-            if (asker is { } whose)
+            if (asker is { } principal)
             {
-                own = _byAsker.GetValueOrDefault(whose) + bytes;
-                _byAsker[whose] = own;
+                own = _byAsker.GetValueOrDefault(principal) + bytes;
+                _byAsker[principal] = own;
                 if (own == 0)
                 {
-                    _byAsker.Remove(whose);
+                    _byAsker.Remove(principal);
                 }
             }
 
-            return _all > bytesMax ? "the open transactions of this node have no more room in memory; try again"
+            return _all > bytesMax ? "this node's memory limit for open transactions has been reached; retry later"
                 : own > bytesMax - (bytesMax / 4)
-                    ? "your open transactions have as much memory of this node as one user may have; commit some first"
+                    ? "your open transactions have reached this node's per-user memory limit; commit some of them first"
                 : null;
         }
     }

@@ -6,10 +6,10 @@ namespace Graft.Sqlite;
 /// <param name="inline">Whether all work runs on the caller's thread.</param>
 internal sealed class TransactionWorkers(bool inline) : IDisposable
 {
-    private static readonly int Most = Math.Clamp(Environment.ProcessorCount, 2, 16);
+    private static readonly int WorkersMax = Math.Clamp(Environment.ProcessorCount, 2, 16);
 
     private readonly Lock _gate = new();
-    private readonly List<Busy> _workers = [];
+    private readonly List<WorkerSlot> _workers = [];
 
     // Sorts use temporary files on the database's disk. All transactions share the same allowance as one user's
     // queries.
@@ -19,19 +19,20 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     /// <summary>Runs work on the least busy thread.</summary>
     /// <param name="work">The work.</param>
     /// <param name="tryHere">
-    /// If a worker is free, this is tried first on the caller's thread instead. It returns whether it did the work.
+    /// If a worker is free, this function is tried first on the caller's thread. Returns whether the work was
+    /// completed.
     /// </param>
     /// <exception cref="ObjectDisposedException">The workers have been disposed.</exception>
     internal async Task RunAsync(Action work, Func<bool>? tryHere = null)
     {
-        Busy chosen;
+        WorkerSlot chosen;
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            Busy? free = _workers.MinBy(static worker => worker.Jobs);
-            if (free is null || (free.Jobs > 0 && _workers.Count < Most))
+            WorkerSlot? free = _workers.MinBy(static worker => worker.Jobs);
+            if (free is null || (free.Jobs > 0 && _workers.Count < WorkersMax))
             {
-                free = new Busy(new SqliteWorker("SQLite transactions", inline));
+                free = new WorkerSlot(new SqliteWorker("SQLite transactions", inline));
                 _workers.Add(free);
             }
 
@@ -80,7 +81,7 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     /// <summary>Stops the threads after their queued work.</summary>
     public void Dispose()
     {
-        Busy[] workers;
+        WorkerSlot[] workers;
         lock (_gate)
         {
             _disposed = true;
@@ -88,13 +89,13 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
             _workers.Clear();
         }
 
-        foreach (Busy busy in workers)
+        foreach (WorkerSlot busy in workers)
         {
             busy.Worker.Dispose();
         }
     }
 
-    private sealed class Busy(SqliteWorker worker)
+    private sealed class WorkerSlot(SqliteWorker worker)
     {
         internal SqliteWorker Worker { get; } = worker;
 

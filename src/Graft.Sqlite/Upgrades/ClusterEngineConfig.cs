@@ -4,7 +4,7 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The engine that the cluster has agreed on, as of this node's applied log, and the engines that its nodes were
+/// The engine that the cluster has agreed on, as of this node's applied log, and the engines that the nodes were
 /// started with (docs/internals/sqlite.md, section 13).
 /// </summary>
 internal sealed class ClusterEngineConfig(Engines engines)
@@ -34,22 +34,22 @@ internal sealed class ClusterEngineConfig(Engines engines)
     internal bool IsOwnInForce => _inForce?.Value == Engines.Own.Fingerprint.Value;
 
     /// <summary>Reads the agreed engine from a state that is not otherwise open.</summary>
-    /// <returns>Its fingerprint; null if there is none or it cannot be read.</returns>
+    /// <returns>The engine's fingerprint; null if the setting is missing or unreadable.</returns>
     internal static string? Peek(SqliteConnection connection)
     {
         try
         {
-            // This lets an older SQLite read the rest of the database even if it cannot parse part of the schema.
+            // This lets an older SQLite read the rest of the database even if part of the schema cannot be parsed.
             connection.Execute("PRAGMA writable_schema=ON");
             return Setting(connection, FingerprintSetting);
         }
-        catch (SqliteException unread) when (!ErrorClass.IsNodeLocal(unread.Code))
+        catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
         {
             return null;
         }
     }
 
-    /// <summary>Records a new agreed engine in the database or its copy, and clears all offers.</summary>
+    /// <summary>Records a new agreed engine in the database or a copy, and clears all nodes' engine offers.</summary>
     internal static void Write(SqliteConnection connection, Fingerprint fingerprint)
     {
         using SqliteStatement write = connection.Prepare("UPDATE _graft_setting SET value=?2 WHERE name=?1");
@@ -79,7 +79,8 @@ internal sealed class ClusterEngineConfig(Engines engines)
         foreach (
             string offer in TableShape.Column(
                 connection,
-                $"SELECT substr(name, {OfferPrefix.Length + 1}) || ' ' || value FROM _graft_setting WHERE name LIKE '{OfferPrefix}%'"
+                $"SELECT substr(name, {OfferPrefix.Length + 1}) || ' ' || value FROM _graft_setting WHERE name LIKE "
+                    + $"'{OfferPrefix}%'"
             )
         )
         {
@@ -109,7 +110,8 @@ internal sealed class ClusterEngineConfig(Engines engines)
 
         return agreed.Value == proposed.Value
             ? null
-            : $"the cluster has agreed on {agreed.Description}, and {proposed.Description} computes otherwise; it takes over once all members were started with it";
+            : $"the cluster has agreed on {agreed.Description}, and {proposed.Description} computes otherwise; "
+                + "it takes over once all members were started with it";
     }
 
     /// <summary>Records the engine that a node was started with.</summary>
@@ -131,21 +133,21 @@ internal sealed class ClusterEngineConfig(Engines engines)
         _offers = offers;
     }
 
-    /// <summary>Verifies that this node uses the agreed engine before it applies anything.</summary>
+    /// <summary>Verifies that this node uses the agreed engine. Call before applying any entry.</summary>
     /// <exception cref="SqliteLibraryException">
-    /// It does not. The node applies nothing until it is restarted with the agreed engine.
+    /// The node uses a different engine, and applies nothing until it is restarted with the agreed one.
     /// </exception>
     internal void EnsureCurrent()
     {
         if (_inForce is { } agreed && agreed.Value != Current.Fingerprint.Value)
         {
-            throw Missing(agreed, "The cluster computes with");
+            throw Missing(agreed, "The cluster uses");
         }
     }
 
     /// <summary>
-    /// Returns the agreed engine if it uses this node's current library with different rules or settings; otherwise
-    /// null. Such an engine takes over the file in place.
+    /// Returns the agreed engine if it differs from the current one only in rules or settings; otherwise null. Such an
+    /// engine can take over without copying the file.
     /// </summary>
     internal Engine? OtherSettings() =>
         _inForce is { } agreed
@@ -156,7 +158,8 @@ internal sealed class ClusterEngineConfig(Engines engines)
             : null;
 
     /// <summary>
-    /// Returns the reason an engine change is rejected; null if it is accepted. The result is the same on every node.
+    /// Returns the reason an engine change is rejected; null if the change is accepted. The result is the same on every
+    /// node.
     /// </summary>
     /// <param name="inForce">The fingerprint to be replaced.</param>
     /// <param name="next">The new fingerprint.</param>
@@ -168,15 +171,17 @@ internal sealed class ClusterEngineConfig(Engines engines)
 
     /// <summary>Returns the engine that takes over.</summary>
     /// <exception cref="SqliteLibraryException">
-    /// This node does not have it, and applies nothing until it is restarted with it.
+    /// This node does not have the engine, and applies nothing until restarted with it.
     /// </exception>
     internal Engine Successor(Fingerprint fingerprint) =>
-        Engines.Find(fingerprint.Value) ?? throw Missing(fingerprint, "From here on the cluster computes with");
+        Engines.Find(fingerprint.Value) ?? throw Missing(fingerprint, "The cluster is switching to");
 
     /// <summary>Records why an engine change was rejected.</summary>
-    internal void RecordRefusal(string why) => _refusal = why;
+    internal void RecordRefusal(string reason) => _refusal = reason;
 
-    /// <summary>Explains why this node uses a different engine than it was started with; null if it does not.</summary>
+    /// <summary>
+    /// Explains why this node uses an engine other than the configured one; null if the configured engine is in use.
+    /// </summary>
     internal string? Explain(Membership members)
     {
         if (_inForce is not { } agreed || IsOwnInForce)
@@ -188,14 +193,19 @@ internal sealed class ClusterEngineConfig(Engines engines)
         int ready = all - Awaited(members).Count();
         if (NeedsNoCopy && _refusal is null)
         {
-            return $"applies statements by {SqlRules.Label(Current.Rules.Number)}, and goes over to {SqlRules.Label(Engines.Own.Rules.Number)} together with all members, once each runs a release that has them"
-                + $" ({ready} of {all} do)";
+            return $"uses {SqlRules.Label(Current.Rules.Number)}, and will switch to "
+                + $"{SqlRules.Label(Engines.Own.Rules.Number)} once all members run a release that supports them"
+                + $" ({ready} of {all} are ready)";
         }
 
-        return $"started with {Engines.Own.Fingerprint.Description}; goes on with {agreed.Description}, {_refusal ?? $"until all members were started with the same ({ready} of {all} were)"}";
+        return $"was started with {Engines.Own.Fingerprint.Description}, but still uses {agreed.Description}, "
+            + $"{_refusal ?? $"until all members have been started with the same library and settings ({ready} of {all} are ready)"}";
     }
 
-    /// <summary>Returns the next offer or renewal that this node must propose; null if there is none.</summary>
+    /// <summary>
+    /// Returns the next command that this node must propose: an offer of its engine, or the switch to that engine. Null
+    /// if there is none.
+    /// </summary>
     /// <param name="self">This node's id.</param>
     /// <param name="members">The members whose offers are required.</param>
     /// <param name="isProposer">Whether this node is responsible for proposing the switch.</param>
@@ -218,7 +228,7 @@ internal sealed class ClusterEngineConfig(Engines engines)
     }
 
     /// <summary>
-    /// Returns the members that must still be started with this node's engine before it can take over.
+    /// Returns the members that must still be started with this node's engine before the cluster can switch.
     /// </summary>
     internal IEnumerable<NodeId> Awaited(Membership members)
     {
@@ -243,16 +253,24 @@ internal sealed class ClusterEngineConfig(Engines engines)
     private static string? Setting(SqliteConnection connection, string name) =>
         connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{name}'");
 
-    private SqliteLibraryException Missing(Fingerprint needed, string who)
+    private SqliteLibraryException Missing(Fingerprint needed, string prefix)
     {
         int rules = SqlRules.NumberIn(needed.Description);
         return new SqliteLibraryException(
             rules > SqlRules.Newest.Number
-                ? $"{who} {needed.Description}. It takes {SqlRules.Label(rules)}, and this program has them up to {SqlRules.Newest.Number}, so the node applies nothing."
-                    + " Update this node to the release that the others run, and start it again; it goes on where it is."
-                : $"{who} {needed.Description}. This node has {Engines.Own.Fingerprint.Description}, which may come to other rows from the same statements, and no copy of the other, so it applies nothing."
-                    + " Start it with the release, library and settings that the others have; it goes on where it is. If they have what it has, they changed while it lacked the one before:"
-                    + " it needs their data then, so take it out, empty its directory, and start it as a new member."
+                ? $"{prefix} {needed.Description}. This requires {SqlRules.Label(rules)}, but this release "
+                    + $"supports only versions up to {SqlRules.Newest.Number}, so this node has stopped "
+                    + "applying entries."
+                    + " Upgrade this node to the release that the other nodes run, and restart it. "
+                    + "The node will resume where it stopped."
+                : $"{prefix} {needed.Description}. This node has {Engines.Own.Fingerprint.Description}, which "
+                    + "may produce different rows from the same statements, and has no copy of the required "
+                    + "library, so it has stopped applying entries."
+                    + " Restart this node with the same release, library and settings as the other nodes. The node "
+                    + "will resume where it stopped. If the other nodes already match this one, the cluster "
+                    + "switched while this node lacked the previous library,"
+                    + " and this node needs a fresh copy of the data: remove it from the cluster, empty its data "
+                    + "directory, and start it as a new member."
         );
     }
 }

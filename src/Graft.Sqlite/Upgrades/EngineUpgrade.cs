@@ -1,7 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Copies the database for a new engine, and checks that the engine can use it (docs/internals/sqlite.md, E4 and E5).
+/// Copies the database for a new engine, and checks that the engine can use the copy (docs/internals/sqlite.md, E4 and
+/// E5).
 /// </summary>
 /// <param name="session">The current database.</param>
 /// <param name="current">The current engine.</param>
@@ -15,11 +16,11 @@ internal sealed class EngineUpgrade(
 )
 {
     /// <summary>
-    /// Prepares the incoming state. No transaction may be open, because SQLite cannot copy a database in the middle of
-    /// one.
+    /// Prepares the incoming state. No transaction may be open, because SQLite cannot copy a database during a write
+    /// transaction.
     /// </summary>
     /// <param name="next">The new engine.</param>
-    /// <param name="fingerprint">Its fingerprint.</param>
+    /// <param name="fingerprint">The new engine's fingerprint.</param>
     /// <returns>
     /// The reason for rejecting the change, which is the same on every node; null if the state is ready for the commit
     /// to install.
@@ -38,20 +39,21 @@ internal sealed class EngineUpgrade(
             ThrowIfFailed(factory);
         }
 
-        string? why;
+        string? reason;
         using (ConnectionFactory successor = open(next))
         using (SqliteConnection copy = successor.OpenSuccessor(files.Incoming))
         {
-            why = uses.Find(sql => CodeOf(copy, sql) != ResultCode.Ok) is { } lost
-                ? $"SQLite {next.Library.Version} can't take over from {session.Connection.Library.Version}: '{lost}' would fail: {copy.Message}. Drop what it lacks, or stay with what is in force"
+            reason = uses.Find(sql => CodeOf(copy, sql) != ResultCode.Ok) is { } failingSql
+                ? $"SQLite {next.Library.Version} can't take over from {session.Connection.Library.Version}: "
+                    + $"'{failingSql}' would fail: {copy.Message}. Drop what it lacks, or stay with what is in force"
                 : null;
-            if (why is null)
+            if (reason is null)
             {
                 copy.Execute("PRAGMA synchronous=OFF");
-                why = StaleIndexes.Rebuild(copy, current.Rules, next.Rules);
+                reason = StaleIndexes.Rebuild(copy, current.Rules, next.Rules);
             }
 
-            if (why is null)
+            if (reason is null)
             {
                 ClusterEngineConfig.Write(copy, fingerprint);
             }
@@ -59,17 +61,17 @@ internal sealed class EngineUpgrade(
             ThrowIfFailed(successor);
         }
 
-        if (why is not null)
+        if (reason is not null)
         {
             files.ClearIncoming();
         }
 
-        return why;
+        return reason;
     }
 
-    // SQLite loads a schema that uses functions it lacks, and fails only when a table is used. So build a read and a
-    // write for each table and view. Each recompiles views and triggers, which could take hours, so stop at the step
-    // budget.
+    // SQLite loads a schema that uses unknown functions, and fails only when an affected table is used. So build a read
+    // and a write for each table and view. Preparing each statement recompiles views and triggers, which could take
+    // hours in total, so stop at the step budget.
     private List<string> Uses(SqliteConnection copy)
     {
         var uses = new List<string>();
@@ -77,7 +79,8 @@ internal sealed class EngineUpgrade(
         foreach (
             string name in TableShape.Column(
                 copy,
-                "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE '\\_graft\\_%' ESCAPE '\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY type, name"
+                "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE '\\_graft\\_%' "
+                    + "ESCAPE '\\' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' ORDER BY type, name"
             )
         )
         {
@@ -95,14 +98,15 @@ internal sealed class EngineUpgrade(
         return uses;
     }
 
-    // A full-text index may report an I/O error as its own error, and then only this node would reject the change.
+    // A full-text index may report an I/O error as an ordinary SQL error, and then only this node would reject the
+    // change.
     private static void ThrowIfFailed(ConnectionFactory factory)
     {
         if (factory.SawFailure)
         {
             throw new SqliteException(
                 ResultCode.InputOutput,
-                "A call to a file has failed while the database was copied for another SQLite."
+                "I/O error while copying the database for a different SQLite library."
             );
         }
     }

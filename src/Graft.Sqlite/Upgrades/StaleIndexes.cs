@@ -10,8 +10,8 @@ internal static class StaleIndexes
 
     /// <summary>Rebuilds the affected indexes, because a row that is missing from an index cannot be deleted.</summary>
     /// <param name="connection">
-    /// The database. It has SQLite's built-in <c>substr</c>, which matches <see cref="SubstringFunction"/> when the
-    /// value limit is SQLite's default.
+    /// The database. The connection has SQLite's built-in <c>substr</c>, which matches <see cref="SubstringFunction"/>
+    /// when the value limit is SQLite's default.
     /// </param>
     /// <param name="before">The old rule set.</param>
     /// <param name="next">The new rule set.</param>
@@ -29,21 +29,22 @@ internal static class StaleIndexes
             return null;
         }
 
-        string at = "";
+        string currentTable = "";
         connection.LimitValues(SubstringFunction.CharactersMax);
         try
         {
             foreach (string table in TableShape.Column(connection, Tables))
             {
-                at = table;
+                currentTable = table;
                 connection.Execute($"REINDEX {TableShape.Quoted(table)}");
             }
 
             return null;
         }
-        catch (SqliteException failed) when (ErrorClass.IsResult(failed.Code, fileFailed: false))
+        catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, fileFailed: false))
         {
-            return $"an index of {at} can't be built anew: {failed.Message}. Change the rows, or drop the index";
+            return $"an index of {currentTable} can't be built anew: {exception.Message}. "
+                + "Change the rows, or drop the index";
         }
         finally
         {

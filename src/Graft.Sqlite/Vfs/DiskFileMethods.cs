@@ -95,8 +95,8 @@ internal static unsafe class DiskFileMethods
         {
             DiskVfsFile file = Of(head);
             file.File.Flush();
-            bool flushesNames = file.FlushesNames;
-            file.FlushesNames = false;
+            bool flushesNames = file.SyncsDirectory;
+            file.SyncsDirectory = false;
             return flushesNames ? file.Vfs.FlushNames() : ResultCode.Ok;
         }
         catch (Exception exception)

@@ -12,9 +12,9 @@ namespace Graft.Sqlite;
 /// one that simulates power loss from a seed.
 /// </summary>
 /// <remarks>
-/// It makes the same calls in the same order as SQLite's Unix VFS, and fsyncs exactly what that one does. Locks and the
-/// WAL index are shared only within the process, so no other process may open the files. It is never registered
-/// directly: a <see cref="SqliteVfs"/> wraps it.
+/// This VFS makes the same calls in the same order as SQLite's Unix VFS, and fsyncs exactly the same files and
+/// directories. Locks and the WAL index are shared only within the process, so no other process may open the files.
+/// This VFS is never registered directly, only through a wrapping <see cref="SqliteVfs"/>.
 /// </remarks>
 internal sealed unsafe class DiskVfs : IVfs
 {
@@ -111,27 +111,27 @@ internal sealed unsafe class DiskVfs : IVfs
         try
         {
             file->Methods = null;
-            DiskVfs me = Of(table);
+            DiskVfs vfs = Of(table);
             string name = NameOf(path);
-            DiskAccess access = me._disk.FileExists(name)
+            DiskAccess access = vfs._disk.FileExists(name)
                 ? (flags & OpenReadOnly) != 0
                     ? DiskAccess.Read
                     : DiskAccess.ReadWrite
                 : (flags & OpenCreate) != 0
                     ? DiskAccess.Create
                     : throw new DiskException(DiskError.NotFound, "open", name, "no such file");
-            IDiskFile opened = me._disk.Open(name, access);
+            IDiskFile opened = vfs._disk.Open(name, access);
             if ((flags & DeleteOnClose) != 0)
             {
-                // Unlink it now. The open file stays usable, and a killed process leaves nothing behind.
-                me._disk.Delete(name);
+                // Unlink the file now. The open handle stays usable, and a killed process leaves nothing behind.
+                vfs._disk.Delete(name);
             }
 
-            var made = new DiskVfsFile(me, opened, me.Share(name))
+            var vfsFile = new DiskVfsFile(vfs, opened, vfs.Share(name))
             {
-                FlushesNames = (flags & OpenCreate) != 0 && (flags & Journals) != 0,
+                SyncsDirectory = (flags & OpenCreate) != 0 && (flags & Journals) != 0,
             };
-            file->Owner = GCHandle.ToIntPtr(GCHandle.Alloc(made));
+            file->Owner = GCHandle.ToIntPtr(GCHandle.Alloc(vfsFile));
             file->Methods = DiskFileMethods.Table;
             if (flagsOut != null)
             {
@@ -169,9 +169,9 @@ internal sealed unsafe class DiskVfs : IVfs
     {
         try
         {
-            DiskVfs me = Of(table);
-            me._disk.Delete(NameOf(path));
-            return (flush & 1) != 0 ? me.FlushNames() : ResultCode.Ok;
+            DiskVfs vfs = Of(table);
+            vfs._disk.Delete(NameOf(path));
+            return (flush & 1) != 0 ? vfs.FlushNames() : ResultCode.Ok;
         }
         catch (DiskException missing) when (missing.Error == DiskError.NotFound)
         {
@@ -189,11 +189,11 @@ internal sealed unsafe class DiskVfs : IVfs
         try
         {
             *result = 0;
-            DiskVfs me = Of(table);
+            DiskVfs vfs = Of(table);
             string name = NameOf(path);
-            if (me._disk.FileExists(name))
+            if (vfs._disk.FileExists(name))
             {
-                using IDiskFile file = me._disk.Open(name, DiskAccess.Read);
+                using IDiskFile file = vfs._disk.Open(name, DiskAccess.Read);
 
                 // An empty file counts as missing: a journal truncated to zero has nothing to roll back.
                 *result = flags != AccessExists || file.Length > 0 ? 1 : 0;

@@ -16,5 +16,5 @@ internal sealed class DiskVfsFile(DiskVfs vfs, IDiskFile file, SharedFile shared
     /// Whether this is a journal whose directory entry may not be durable yet, so that its first fsync also syncs the
     /// directory.
     /// </summary>
-    internal bool FlushesNames { get; set; }
+    internal bool SyncsDirectory { get; set; }
 }

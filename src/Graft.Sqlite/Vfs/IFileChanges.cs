@@ -1,7 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Is notified before the writer changes its files. It is called on the writer thread and must not throw.
+/// A listener that is notified before the writer changes the database files. The methods run on the writer thread and
+/// must not throw.
 /// </summary>
 internal unsafe interface IFileChanges
 {

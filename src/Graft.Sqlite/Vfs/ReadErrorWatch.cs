@@ -2,9 +2,9 @@ namespace Graft.Sqlite;
 
 /// <summary>Detects whether SQLite failed to read from a file on the current thread.</summary>
 /// <remarks>
-/// SQLite does not always return an error for a failed read. <c>PRAGMA integrity_check</c> reports it as a finding,
-/// in the same way as corruption (<c>checkList</c> and <c>checkTreePage</c> in btree.c). Errors are counted per thread
-/// because all readers share one VFS, and SQLite reads on the thread that runs the statement.
+/// SQLite does not always return an error for a failed read. <c>PRAGMA integrity_check</c> reports the failure as a
+/// finding, in the same way as corruption (<c>checkList</c> and <c>checkTreePage</c> in btree.c). Errors are counted
+/// per thread because all readers share one VFS, and SQLite reads on the thread that runs the statement.
 /// </remarks>
 internal readonly struct ReadErrorWatch
 {

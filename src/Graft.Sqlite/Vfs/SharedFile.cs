@@ -124,7 +124,7 @@ internal sealed unsafe class SharedFile(string name)
     }
 
     /// <summary>
-    /// Unmaps the shared memory. It is freed when the last connection unmaps it, so the next one rebuilds the index
+    /// Unmaps the shared memory. The memory is freed with the last mapping, so the next connection rebuilds the index
     /// from the WAL.
     /// </summary>
     internal void Unmap(DiskVfsFile file)

@@ -76,7 +76,10 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         int code = library.VfsRegister(_table, 0);
         if (code != ResultCode.Ok)
         {
-            throw new SqliteException(code, $"SQLite registers no VFS: {SqliteLibrary.Text(library.ErrorText(code))}.");
+            throw new SqliteException(
+                code,
+                $"Could not register the SQLite VFS: {SqliteLibrary.Text(library.ErrorText(code))}."
+            );
         }
     }
 
@@ -140,7 +143,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     /// <summary>Sets <see cref="Changes"/>. Call on the writer thread.</summary>
     internal void Subscribe(IFileChanges listener) => Volatile.Write(ref _changes, listener);
 
-    /// <summary>Clears <see cref="Changes"/> if it is still this listener. Thread-safe.</summary>
+    /// <summary>Clears <see cref="Changes"/> unless another listener has replaced this one. Thread-safe.</summary>
     /// <remarks>The forks of a replaced database can end at any time, even while the next database has forks.</remarks>
     internal void Unsubscribe(IFileChanges listener) => Interlocked.CompareExchange(ref _changes, null, listener);
 
@@ -169,43 +172,49 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            SqliteVfs me = Of(table);
+            SqliteVfs vfs = Of(table);
             file->Methods = null;
             file->OwnName = null;
             file->Taken = 0;
-            int interfered = me.InjectFault?.Invoke(VfsCall.Open, flags & KindMask) ?? 0;
-            if (interfered > 0)
+            int injectedCode = vfs.InjectFault?.Invoke(VfsCall.Open, flags & KindMask) ?? 0;
+            if (injectedCode > 0)
             {
-                me.SawFailure = true;
-                return interfered;
+                vfs.SawFailure = true;
+                return injectedCode;
             }
 
-            byte* own = name == null ? me.TemporaryName() : null;
+            byte* temporaryName = name == null ? vfs.TemporaryName() : null;
             int code;
             do
             {
-                code = me._under->Open(me._under, own == null ? name : own, Under(file), flags, flagsOut);
-            } while (me.IsOutOfSpace(code, flags) && me.OnDiskFull?.Invoke() == true);
-            me.SawFailure |= code != ResultCode.Ok;
+                code = vfs._under->Open(
+                    vfs._under,
+                    temporaryName == null ? name : temporaryName,
+                    Under(file),
+                    flags,
+                    flagsOut
+                );
+            } while (vfs.IsOutOfSpace(code, flags) && vfs.OnDiskFull?.Invoke() == true);
+            vfs.SawFailure |= code != ResultCode.Ok;
             if (Under(file)->Methods == null)
             {
-                NativeMemory.Free(own);
+                NativeMemory.Free(temporaryName);
                 return code;
             }
 
             file->Methods = Methods;
             file->Owner = table->Data;
             file->Kind = flags & KindMask;
-            file->OwnName = own;
-            // Track only the first. Any later one belongs to an incoming state that is being checked before it replaces
-            // this one.
-            if ((flags & Wal) != 0 && me._wal == null)
+            file->OwnName = temporaryName;
+            // Track only the first database and WAL file. Any later one belongs to an incoming state that is being
+            // checked before it replaces the current state.
+            if ((flags & Wal) != 0 && vfs._wal == null)
             {
-                me._wal = file;
+                vfs._wal = file;
             }
-            else if ((flags & MainDatabase) != 0 && me._main == null)
+            else if ((flags & MainDatabase) != 0 && vfs._main == null)
             {
-                me._main = file;
+                vfs._main = file;
             }
 
             return code;
@@ -219,8 +228,8 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     // SQLite's default VFS reports every failure to create a file as CANTOPEN.
     private bool IsOutOfSpace(int code, int flags)
     {
-        bool isUnmade = ResultCode.Primary(code) == ResultCode.CannotOpen && (flags & (int)OpenFlags.Create) != 0;
-        return code == ResultCode.Full || (isUnmade && IsDiskFull?.Invoke() == true);
+        bool createFailed = ResultCode.Primary(code) == ResultCode.CannotOpen && (flags & (int)OpenFlags.Create) != 0;
+        return code == ResultCode.Full || (createFailed && IsDiskFull?.Invoke() == true);
     }
 
     // SQLite reads URI parameters after the name's NUL until it finds an empty one, hence the extra zeros.
@@ -311,13 +320,13 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            SqliteVfs me = Of(table);
-            if (!me._entryClock)
+            SqliteVfs vfs = Of(table);
+            if (!vfs._entryClock)
             {
-                return me._under->CurrentTime(me._under, result);
+                return vfs._under->CurrentTime(vfs._under, result);
             }
 
-            *result = me._time / 86_400_000.0;
+            *result = vfs._time / 86_400_000.0;
             return ResultCode.Ok;
         }
         catch (Exception exception)
@@ -331,13 +340,13 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            SqliteVfs me = Of(table);
-            if (!me._entryClock)
+            SqliteVfs vfs = Of(table);
+            if (!vfs._entryClock)
             {
-                return me._under->CurrentTimeInt64(me._under, result);
+                return vfs._under->CurrentTimeInt64(vfs._under, result);
             }
 
-            *result = me._time;
+            *result = vfs._time;
             return ResultCode.Ok;
         }
         catch (Exception exception)
@@ -365,21 +374,21 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            SqliteVfs me = Of(file);
-            me.Changes?.BeforeClose(file);
-            if (me._wal == file)
+            SqliteVfs vfs = Of(file);
+            vfs.Changes?.BeforeClose(file);
+            if (vfs._wal == file)
             {
-                me._wal = null;
+                vfs._wal = null;
             }
-            else if (me._main == file)
+            else if (vfs._main == file)
             {
-                me._main = null;
+                vfs._main = null;
             }
 
             int code = Under(file)->Methods->Close(Under(file));
             NativeMemory.Free(file->OwnName);
             file->OwnName = null;
-            me.Temporary?.Release(file->Taken);
+            vfs.Temporary?.Release(file->Taken);
             file->Taken = 0;
             return code;
         }
@@ -394,13 +403,13 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            SqliteVfs me = Of(file);
-            int code = me.InjectFault?.Invoke(VfsCall.Read, file->Kind) ?? ResultCode.Ok;
+            SqliteVfs vfs = Of(file);
+            int code = vfs.InjectFault?.Invoke(VfsCall.Read, file->Kind) ?? ResultCode.Ok;
             code = code != ResultCode.Ok ? code : Under(file)->Methods->Read(Under(file), bytes, count, offset);
 
-            // Record read failures here: SQLite silently skips statistics that it cannot read, and some virtual tables
-            // report them as their own errors.
-            me.SawFailure |= code is not (ResultCode.Ok or ResultCode.InputOutputShortRead);
+            // Record read failures here: SQLite silently skips unreadable statistics, and some virtual tables report a
+            // failed read as an ordinary SQL error.
+            vfs.SawFailure |= code is not (ResultCode.Ok or ResultCode.InputOutputShortRead);
             ReadErrorWatch.Record(code);
             return code;
         }
@@ -415,15 +424,15 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            SqliteVfs me = Of(file);
+            SqliteVfs vfs = Of(file);
 
-            // Only queries are limited. A database that is loaded through the log may need a temporary file too, and
-            // all nodes must accept it.
+            // Only queries are limited. Loading a database through the log may need a temporary file too, and that must
+            // succeed on all nodes.
             if (
                 file->OwnName != null
                 && offset + count > file->Taken
                 && TemporaryBudget.Current is not null
-                && me.Temporary is { } budget
+                && vfs.Temporary is { } budget
             )
             {
                 // This is not a disk failure, so other queries continue.
@@ -435,13 +444,13 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
                 file->Taken = offset + count;
             }
 
-            me.Changes?.BeforeWrite(file, offset, count);
+            vfs.Changes?.BeforeWrite(file, offset, count);
             int code;
             do
             {
                 code = WithFault(file, VfsCall.Write, Under(file)->Methods->Write(Under(file), bytes, count, offset));
             } while (
-                code == ResultCode.Full && (me.Changes?.ReleaseSpace() == true || me.OnDiskFull?.Invoke() == true)
+                code == ResultCode.Full && (vfs.Changes?.ReleaseSpace() == true || vfs.OnDiskFull?.Invoke() == true)
             );
             return RecordResult(file, VfsCall.Write, code);
         }
@@ -486,11 +495,11 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
     private static int RecordResult(FileHeader* file, VfsCall call, int code)
     {
-        SqliteVfs me = Of(file);
+        SqliteVfs vfs = Of(file);
         if (code != ResultCode.Ok)
         {
-            me.SawFailure = true;
-            me.FlushFailed |= call == VfsCall.Flush && (file->Kind & (MainDatabase | Wal)) != 0;
+            vfs.SawFailure = true;
+            vfs.FlushFailed |= call == VfsCall.Flush && (file->Kind & (MainDatabase | Wal)) != 0;
         }
 
         return code;

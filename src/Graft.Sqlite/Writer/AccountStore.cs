@@ -1,11 +1,12 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Stores the accounts as internal settings in the database. They are included in snapshots, but not in backups or
+/// Stores the accounts as internal settings in the database. Accounts are included in snapshots, but not in backups or
 /// loaded files.
 /// </summary>
 /// <remarks>
-/// They are written on the writer thread, in the batch's transaction. Any thread can read them as of the last commit.
+/// Accounts are written on the writer thread, in the batch's transaction. Any thread can read them as of the last
+/// commit.
 /// </remarks>
 internal sealed class AccountStore
 {
@@ -28,7 +29,8 @@ internal sealed class AccountStore
         AccountList list = AccountList.Empty;
         using (
             SqliteStatement rows = connection.Prepare(
-                $"SELECT name, value FROM _graft_setting WHERE name='{RevisionSetting}' OR name GLOB '{Users}*' OR name GLOB '{Tokens}*'"
+                $"SELECT name, value FROM _graft_setting WHERE name='{RevisionSetting}' OR name GLOB '{Users}*' OR "
+                    + $"name GLOB '{Tokens}*'"
             )
         )
         {
@@ -46,13 +48,13 @@ internal sealed class AccountStore
     }
 
     /// <summary>Applies a change in the open transaction.</summary>
-    /// <returns>The reason for rejecting it, which is the same on every node; null on success.</returns>
+    /// <returns>The reason for rejecting the change, which is the same on every node; null on success.</returns>
     internal string? Apply(WriterSession session, AccountChange change, in AppliedAt at)
     {
         AccountList list = Current;
-        if (Refuse(list, change) is { } why)
+        if (Refuse(list, change) is { } reason)
         {
-            return why;
+            return reason;
         }
 
         // Overwrite freed space so that an old password cannot be recovered from the file.

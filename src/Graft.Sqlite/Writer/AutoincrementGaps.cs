@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Tracks the gaps in <c>AUTOINCREMENT</c> tables: rowids below the last one that were never used. Transactions can
-/// commit in a different order than they were given rowids, so one may still hold such a rowid. Every other rowid below
-/// the last one has been used and is never reused.
+/// commit in a different order than they were given rowids, so an open transaction may still hold a rowid in a gap.
+/// Every other rowid below the last one has been used and is never reused.
 /// </summary>
 /// <remarks>The gaps are stored in the database, because all nodes must decide identically.</remarks>
 /// <param name="session">The writer session.</param>
@@ -35,8 +35,8 @@ internal sealed class AutoincrementGaps(WriterSession session)
     /// </summary>
     internal void ForgetDropped()
     {
-        // There are none outside a transaction, because every schema change passes through here within its own
-        // transaction.
+        // Outside a transaction there is nothing to delete, because every schema change calls this method before
+        // committing.
         if (session.Connection.IsAutocommit)
         {
             return;
@@ -59,7 +59,7 @@ internal sealed class AutoincrementGaps(WriterSession session)
         foreach ((string name, Table table) in _tables.Where(static each => each.Value.LeftOut.Count > 0))
         {
             long last = lastOf(name);
-            table.HasChanged |= table.LeftOut.RemoveAll(run => run.Last >= last) > 0;
+            table.HasChanged |= table.LeftOut.RemoveAll(gap => gap.Last >= last) > 0;
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class AutoincrementGaps(WriterSession session)
             return true;
         }
 
-        if (!table.LeftOut.Exists(run => run.First <= id && id <= run.Last))
+        if (!table.LeftOut.Exists(gap => gap.First <= id && id <= gap.Last))
         {
             return false;
         }
@@ -101,14 +101,14 @@ internal sealed class AutoincrementGaps(WriterSession session)
         {
             foreach (long id in table.Used)
             {
-                int at = table.LeftOut.FindIndex(run => run.First <= id && id <= run.Last);
+                int at = table.LeftOut.FindIndex(gap => gap.First <= id && id <= gap.Last);
                 if (at >= 0)
                 {
                     (long first, long last) = table.LeftOut[at];
                     table.LeftOut.RemoveAt(at);
                     table.LeftOut.InsertRange(
                         at,
-                        new[] { (first, id - 1), (id + 1, last) }.Where(static run => run.Item1 <= run.Item2)
+                        new[] { (first, id - 1), (id + 1, last) }.Where(static gap => gap.Item1 <= gap.Item2)
                     );
                 }
             }
@@ -125,7 +125,7 @@ internal sealed class AutoincrementGaps(WriterSession session)
                     ' ',
                     table
                         .LeftOut.TakeLast(RunsMax)
-                        .Select(static run => string.Create(CultureInfo.InvariantCulture, $"{run.First}-{run.Last}"))
+                        .Select(static gap => string.Create(CultureInfo.InvariantCulture, $"{gap.First}-{gap.Last}"))
                 )
             );
         }
@@ -137,10 +137,10 @@ internal sealed class AutoincrementGaps(WriterSession session)
         {
             table = new Table();
             foreach (
-                string run in (session.Setting(Setting + name) ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                string gap in (session.Setting(Setting + name) ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)
             )
             {
-                string[] ends = run.Split('-');
+                string[] ends = gap.Split('-');
                 table.LeftOut.Add(
                     (
                         long.Parse(ends[0], CultureInfo.InvariantCulture),
@@ -149,8 +149,8 @@ internal sealed class AutoincrementGaps(WriterSession session)
                 );
             }
 
-            // Clients can lower sqlite_sequence, so drop the gaps that are no longer below it.
-            table.LeftOut.RemoveAll(run => run.Last >= last);
+            // Clients can lower sqlite_sequence, so drop the gaps that are no longer below the last rowid.
+            table.LeftOut.RemoveAll(gap => gap.Last >= last);
             _tables.Add(name, table);
         }
 

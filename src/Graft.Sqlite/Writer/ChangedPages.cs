@@ -5,9 +5,9 @@ namespace Graft.Sqlite;
 /// statement that revisits pages out of order, as a DELETE does in an index, would write each page many times.
 /// </summary>
 /// <remarks>
-/// The cache set by <see cref="FixedSettings.Pragmas"/> is 16 MiB, and only dirty pages make it grow beyond that
-/// (<c>sqlite3PcacheFetchStress</c> in SQLite's pcache.c). It shrinks again at commit. No result depends on when a page
-/// is written, so each node may have its own limit.
+/// The cache set by <see cref="FixedSettings.Pragmas"/> is 16 MiB, and grows beyond that only for dirty pages
+/// (<c>sqlite3PcacheFetchStress</c> in SQLite's pcache.c). The cache shrinks again at commit. No result depends on when
+/// a page is written, so the limit may differ between nodes.
 /// </remarks>
 internal sealed class ChangedPages : IDisposable
 {
@@ -34,8 +34,8 @@ internal sealed class ChangedPages : IDisposable
 
     /// <summary>Sets a connection's limit on dirty pages.</summary>
     /// <remarks>
-    /// SQLite also interprets the number's lowest byte as ON or OFF (<c>PragTyp_CACHE_SPILL</c> in pragma.c), and with
-    /// OFF it would keep all pages. So spilling is turned on again afterwards.
+    /// SQLite also interprets the number's lowest byte as ON or OFF (<c>PragTyp_CACHE_SPILL</c> in pragma.c), and OFF
+    /// would keep all dirty pages in memory. So spilling is turned on again afterwards.
     /// </remarks>
     internal static void Limit(SqliteConnection connection, int pages) =>
         connection.Execute($"PRAGMA cache_spill={pages}; PRAGMA cache_spill=ON");

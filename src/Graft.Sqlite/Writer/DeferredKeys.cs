@@ -43,8 +43,8 @@ internal sealed class DeferredKeys(WriterSession session)
         {
             commit.Run();
         }
-        catch (SqliteException refused)
-            when (refused.Code == ResultCode.ConstraintForeignKey && !session.HasOpenForeignKeys())
+        catch (SqliteException exception)
+            when (exception.Code == ResultCode.ConstraintForeignKey && !session.HasOpenForeignKeys())
         {
             _mayCount = true;
             Restart();

@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Implements <c>graft_id(table)</c>, which supplies the rowid for a row inserted by an interactive transaction. On the
-/// originating node it chooses a rowid. On replay it returns the rowids that were chosen.
+/// Implements <c>graft_id(table)</c>, which supplies the rowid for a row inserted by an interactive transaction. The
+/// function chooses a rowid on the originating node, and returns the same rowids on replay.
 /// </summary>
 /// <remarks>
 /// One instance per writer connection. No exception escapes a callback, because SQLite's native frames cannot be
@@ -30,16 +30,16 @@ internal sealed unsafe class IdSource : IDisposable
     private readonly Dictionary<string, long> _lastOfStatement = new(StringComparer.Ordinal);
     private readonly List<(string Table, long Id)> _given = [];
     private readonly HashSet<long> _inserted = [];
-    private readonly AutoincrementGaps _leftOut;
-    private readonly InsertRewriter _written;
+    private readonly AutoincrementGaps _gaps;
+    private readonly InsertRewriter _rewriter;
     private IdList? _ids;
     private IRowIds? _share;
-    private bool _isAgain;
+    private bool _isReplay;
     private long _callCount;
 
     internal IdSource(WriterSession session)
     {
-        (_session, _leftOut, _written) = (session, new AutoincrementGaps(session), new InsertRewriter(Find));
+        (_session, _gaps, _rewriter) = (session, new AutoincrementGaps(session), new InsertRewriter(Find));
         SqliteConnection connection = session.Connection;
         int code;
         fixed (byte* name = "graft_id\0"u8)
@@ -72,9 +72,10 @@ internal sealed unsafe class IdSource : IDisposable
     internal SqliteException? Failure { get; private set; }
 
     /// <summary>
-    /// Whether the statement was given new rowids, so that those which rows actually get must be recorded.
+    /// Whether the statement was given new rowids, so that inserts must be recorded to find out which rowids were
+    /// actually used.
     /// </summary>
-    internal bool IsChoosing => _given.Count > 0 && !_isAgain;
+    internal bool IsChoosing => _given.Count > 0 && !_isReplay;
 
     public void Dispose() => EndLookups();
 
@@ -82,13 +83,13 @@ internal sealed unsafe class IdSource : IDisposable
     internal void Forget()
     {
         _targets.Clear();
-        _written.ForgetLast();
+        _rewriter.ForgetLast();
         EndLookups();
-        _leftOut.ForgetDropped();
+        _gaps.ForgetDropped();
     }
 
-    /// <summary>Looks up a table; null if it is not an ordinary table.</summary>
-    /// <param name="name">The folded table name.</param>
+    /// <summary>Looks up a table; null unless the name refers to an ordinary table.</summary>
+    /// <param name="name">The case-folded table name.</param>
     internal InsertTarget? Find(string name)
     {
         if (!_targets.TryGetValue(name, out InsertTarget? target))
@@ -101,13 +102,13 @@ internal sealed unsafe class IdSource : IDisposable
     }
 
     /// <summary>Called when a transaction begins or restarts.</summary>
-    internal void BeginTransaction() => _leftOut.Begin();
+    internal void BeginTransaction() => _gaps.Begin();
 
     /// <summary>Called when the transaction commits. Records the rowids that it skipped.</summary>
     internal void KeepTransaction()
     {
-        _leftOut.ForgetUndone(LastUsedIfAny);
-        _leftOut.Keep();
+        _gaps.ForgetUndone(LastUsedIfAny);
+        _gaps.Keep();
     }
 
     /// <summary>Begins a call.</summary>
@@ -118,8 +119,8 @@ internal sealed unsafe class IdSource : IDisposable
     /// </param>
     internal void BeginCall(IdList ids, bool isAgain, IRowIds? share)
     {
-        (_ids, _isAgain, _share, Taken, Failure) = (ids, isAgain, share, null, null);
-        _written.Begin();
+        (_ids, _isReplay, _share, Taken, Failure) = (ids, isAgain, share, null, null);
+        _rewriter.Begin();
         if (isAgain)
         {
             ids.Rewind();
@@ -134,13 +135,13 @@ internal sealed unsafe class IdSource : IDisposable
 
     /// <summary>Rewrites the next item's SQL to call <c>graft_id</c>, if rowids are being chosen.</summary>
     internal ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> sql) =>
-        _ids is null || _isAgain ? sql : _written.Next(sql);
+        _ids is null || _isReplay ? sql : _rewriter.Next(sql);
 
     /// <inheritdoc cref="InsertRewriter.UndoLast"/>
-    internal ReadOnlyMemory<byte>? UndoRewrite() => _ids is null || _isAgain ? null : _written.UndoLast();
+    internal ReadOnlyMemory<byte>? UndoRewrite() => _ids is null || _isReplay ? null : _rewriter.UndoLast();
 
     /// <summary>Returns the last call with the SQL that actually ran.</summary>
-    internal ReadOnlyMemory<byte> Written(ReadOnlyMemory<byte> call) => call.IsEmpty ? call : _written.Of(call);
+    internal ReadOnlyMemory<byte> Written(ReadOnlyMemory<byte> call) => call.IsEmpty ? call : _rewriter.Of(call);
 
     internal void EndCall() => (_ids, _share) = (null, null);
 
@@ -150,12 +151,12 @@ internal sealed unsafe class IdSource : IDisposable
         _lastOfStatement.Clear();
         _given.Clear();
         _inserted.Clear();
-        if (_isAgain && _ids is not null && _leftOut.HasAny)
+        if (_isReplay && _ids is not null && _gaps.HasAny)
         {
-            // Do this before the statement uses more rowids. Afterwards it would be impossible to determine which ones
-            // were rolled back.
+            // Do this before the statement uses more rowids. Afterwards the rolled-back rowids could no longer be
+            // identified.
             (bool, int) before = BeginNested();
-            _leftOut.ForgetUndone(LastUsedIfAny);
+            _gaps.ForgetUndone(LastUsedIfAny);
             EndNested(before);
         }
     }
@@ -169,7 +170,7 @@ internal sealed unsafe class IdSource : IDisposable
             return 0;
         }
 
-        if (!_isAgain)
+        if (!_isReplay)
         {
             foreach ((string table, long id) in _given)
             {
@@ -188,19 +189,19 @@ internal sealed unsafe class IdSource : IDisposable
     {
         try
         {
-            if (count == 0 || WriterHooks.Running is not { Ids: { _ids: not null } me })
+            if (count == 0 || WriterHooks.Running is not { Ids: { _ids: not null } source })
             {
                 return;
             }
 
-            (bool, int) before = me.BeginNested();
+            (bool, int) before = source.BeginNested();
             try
             {
-                me.SupplyId(context, count, values);
+                source.SupplyId(context, count, values);
             }
             finally
             {
-                me.EndNested(before);
+                source.EndNested(before);
             }
         }
         catch (Exception exception)
@@ -219,23 +220,23 @@ internal sealed unsafe class IdSource : IDisposable
         {
             isOutdated = HasOtherColumns(table, count, values);
 
-            // A table's rowids reveal information about it, so require write permission.
+            // Rowids reveal information about a table's contents, so require write permission.
             id =
                 _session.Hooks.Authorizer.Rights?.MayWrite(NameText.Fold(table)) == false ? IdRun.ChosenBySqlite
-                : _isAgain ? Repeat(table)
+                : _isReplay ? Repeat(table)
                 : Choose(table, isComputedFirst: count > 1 && library.ValueInt64(values[1]) != 0);
         }
-        catch (SqliteException failed) when (ErrorClass.IsResult(failed.Code, _session.Vfs.SawFailure))
+        catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, _session.Vfs.SawFailure))
         {
             // The statement cannot write the table either, and reports that error itself.
         }
-        catch (SqliteException failed)
+        catch (SqliteException exception)
         {
-            Failure = failed;
+            Failure = exception;
         }
 
         _callCount++;
-        if (!_isAgain)
+        if (!_isReplay)
         {
             _given.Add((table, id));
         }
@@ -247,19 +248,19 @@ internal sealed unsafe class IdSource : IDisposable
 
         if (Failure is not null || Taken is not null || isOutdated)
         {
-            fixed (byte* why = "rowid"u8)
+            fixed (byte* message = "rowid"u8)
             {
-                library.ResultError(context, why, "rowid".Length);
+                library.ResultError(context, message, "rowid".Length);
             }
         }
     }
 
-    // An INSERT without a column list was rewritten with an explicit one. Returns whether the original would fill
-    // different columns at commit time.
+    // An INSERT without a column list was rewritten with an explicit list. Returns whether the original statement would
+    // fill different columns at commit time.
     private bool HasOtherColumns(string table, int count, nint* values)
     {
         SqliteLibrary library = _session.Connection.Library;
-        return _isAgain
+        return _isReplay
             && count > 2
             && _session.Rules.ComparesInsertedColumns
             && Find(NameText.Fold(table)) is { } target
@@ -267,8 +268,8 @@ internal sealed unsafe class IdSource : IDisposable
                 != NameText.Of(new ReadOnlySpan<byte>(library.ValueText(values[2]), library.ValueBytes(values[2])));
     }
 
-    // Lifts the value limit: a lookup may read values longer than the statement's limit, and a node that has cached the
-    // result skips the lookup.
+    // Lifts the value size limit for a lookup, which may read values longer than the statement's limit. Otherwise nodes
+    // would diverge, because a node that has cached the result skips the lookup.
     private (bool WasTrusted, int Limit) BeginNested()
     {
         WriterHooks hooks = _session.Hooks;
@@ -307,7 +308,7 @@ internal sealed unsafe class IdSource : IDisposable
             highest = Math.Max(highest, last);
         }
 
-        // Leave the edge cases to SQLite: it continues from a negative maximum, and picks random rowids after the
+        // Leave the edge cases to SQLite, which continues from a negative maximum and picks random rowids after the
         // highest possible one.
         if (highest is < 0 or >= long.MaxValue - IdShare.Headroom)
         {
@@ -321,8 +322,8 @@ internal sealed unsafe class IdSource : IDisposable
 
     private long Repeat(string table)
     {
-        // A row without a recorded rowid may get any, since only the results that the client saw must match. If the
-        // table can no longer be looked up, it has changed in the meantime.
+        // A row without a recorded rowid may get any rowid, since only the results that the client saw must match. A
+        // table that can no longer be looked up has changed in the meantime.
         long id = _ids!.Take(table) ?? IdRun.ChosenBySqlite;
         if (
             id != IdRun.ChosenBySqlite
@@ -349,7 +350,7 @@ internal sealed unsafe class IdSource : IDisposable
         // SQLite updates sqlite_sequence only when the statement ends.
         long last = Math.Max(LastUsed(target.Name), _lastOfStatement.GetValueOrDefault(target.Name));
         _lastOfStatement[target.Name] = Math.Max(id, last);
-        return _leftOut.TryUse(target.Name, id, last);
+        return _gaps.TryUse(target.Name, id, last);
     }
 
     private long LastUsed(string table)
@@ -364,9 +365,9 @@ internal sealed unsafe class IdSource : IDisposable
         {
             return LastUsed(table);
         }
-        catch (SqliteException failed) when (ErrorClass.IsResult(failed.Code, _session.Vfs.SawFailure))
+        catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, _session.Vfs.SawFailure))
         {
-            // The first AUTOINCREMENT table was rolled back, and sqlite_sequence with it.
+            // The creation of the first AUTOINCREMENT table was rolled back, so sqlite_sequence no longer exists.
             return 0;
         }
     }

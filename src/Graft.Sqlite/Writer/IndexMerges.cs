@@ -7,9 +7,10 @@ namespace Graft.Sqlite;
 /// Automerge is off in every Graft database.
 /// </summary>
 /// <remarks>
-/// An index that has merged and has not yet loaded the setting does so at COMMIT (fts3SyncMethod in SQLite's fts3.c).
-/// If the table is gone by then, the COMMIT fails. An index also keeps using the setting after the statement that set
-/// it is rolled back. Both states last as long as the connection's loaded schema, or the transaction, holds the table.
+/// An index that has merged segments but not yet loaded the setting does so at COMMIT (fts3SyncMethod in SQLite's
+/// fts3.c). If the <c>_stat</c> table is gone by then, the COMMIT fails. An index also keeps using a value that was set
+/// by a rolled-back statement. Both states last as long as the connection's loaded schema, or the transaction, holds
+/// the table.
 /// </remarks>
 internal sealed class IndexMerges
 {
@@ -48,8 +49,8 @@ internal sealed class IndexMerges
     internal void TurnOff(WriterSession session) => SendCommand(session, "automerge=0");
 
     /// <summary>
-    /// Makes the written indexes load the setting before SQLite discards the schema for an <c>ALTER TABLE</c>. They
-    /// also flush their pending data, as that statement would make them do anyway.
+    /// Makes the written indexes load the setting before SQLite discards the schema for an <c>ALTER TABLE</c>. The
+    /// indexes also flush their pending data, which <c>ALTER TABLE</c> would cause anyway.
     /// </summary>
     /// <param name="session">The session that wrote them.</param>
     internal void LoadSetting(WriterSession session) => SendCommand(session, "flush");
@@ -58,13 +59,13 @@ internal sealed class IndexMerges
     /// <param name="connection">A writable connection to the database.</param>
     internal static void TurnOff(SqliteConnection connection)
     {
-        foreach (SchemaObject one in SchemaObject.ReadAll(connection))
+        foreach (SchemaObject schemaObject in SchemaObject.ReadAll(connection))
         {
-            string index = NameText.Of(one.Name);
+            string index = NameText.Of(schemaObject.Name);
             string table = TableShape.Quoted($"{index}_stat");
             if (
-                one.IsVirtual
-                && Modules.CanAutoMerge(Encoding.UTF8.GetString(one.Sql))
+                schemaObject.IsVirtual
+                && Modules.CanAutoMerge(Encoding.UTF8.GetString(schemaObject.Sql))
                 && Run(connection, $"SELECT 1 FROM {table} WHERE id=2 AND value<>0") == ResultCode.Row
             )
             {
@@ -80,28 +81,28 @@ internal sealed class IndexMerges
             return;
         }
 
-        // Copy the set, because the commands below add the indexes to it again.
+        // Copy the set, because the commands below record the same indexes again.
         string[] indexes = [.. _written.Where(session.Hooks.Authorizer.CanAutoMerge)];
-        var untold = new List<string>();
+        var skipped = new List<string>();
         foreach (string index in indexes)
         {
-            // An FTS3 index has this table only after a merge command. Skip it otherwise, or the command would create
-            // the table.
+            // An FTS3 index has a _stat table only after a merge command. Skip an index without one, because the
+            // command would create the table.
             string table = TableShape.Quoted($"{index}_stat");
             if (Run(session.Connection, $"SELECT 1 FROM {table}") is ResultCode.Row or ResultCode.Done)
             {
-                // Not every SQLite version supports 'flush'. Those that do not load the setting when a savepoint
-                // begins.
+                // Not every SQLite version supports 'flush'. Versions without that command load the setting when a
+                // savepoint begins.
                 Run(session.Connection, Command(index, command));
             }
             else
             {
-                untold.Add(index);
+                skipped.Add(index);
             }
         }
 
         _written.Clear();
-        _written.UnionWith(untold);
+        _written.UnionWith(skipped);
     }
 
     private static string Command(string index, string command)
@@ -112,10 +113,10 @@ internal sealed class IndexMerges
 
     private static int Run(SqliteConnection connection, string sql)
     {
-        int code = connection.TryPrepare(NameText.Bytes(sql), keep: false, out SqliteStatement? runs, out _);
-        using (runs)
+        int code = connection.TryPrepare(NameText.Bytes(sql), keep: false, out SqliteStatement? statement, out _);
+        using (statement)
         {
-            return runs?.Step() ?? code;
+            return statement?.Step() ?? code;
         }
     }
 }

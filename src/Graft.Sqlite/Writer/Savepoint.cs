@@ -2,8 +2,8 @@ namespace Graft.Sqlite;
 
 /// <summary>One of Graft's internal savepoints.</summary>
 /// <remarks>
-/// At each savepoint statement, an FTS4 index flushes its pending data by inserting into itself. SQLite counts that as
-/// a change and leaves an undefined last rowid. This class hides both from clients.
+/// At each savepoint statement, an FTS4 index flushes its pending data by inserting into itself. SQLite counts the
+/// insert as a change and leaves the last rowid undefined. This class hides both effects from clients.
 /// </remarks>
 internal sealed class Savepoint
 {
@@ -92,13 +92,13 @@ internal sealed class Savepoint
     private void Run(SqliteStatement statement)
     {
         int code = Step(_session, statement);
-        string? failed = code == ResultCode.Done ? null : _session.Connection.Message;
+        string? error = code == ResultCode.Done ? null : _session.Connection.Message;
         statement.Reset();
-        if (failed is not null)
+        if (error is not null)
         {
             // Apart from file I/O, flushing an index is the only part of a savepoint that can fail.
             bool isOfIndex = ErrorClass.IsResult(code, _session.Vfs.SawFailure);
-            throw new SqliteException(code, failed) { IsOfIndex = isOfIndex };
+            throw new SqliteException(code, error) { IsOfIndex = isOfIndex };
         }
     }
 }

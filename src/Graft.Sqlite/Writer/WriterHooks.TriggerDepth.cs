@@ -14,11 +14,11 @@ internal sealed unsafe partial class WriterHooks
     private (int Depth, long CallsLeft)? _pendingDepth;
     private (int Depth, SqliteStatement Statement, TriggerGraph Graph, long WordsLeft)? _traced;
 
-    /// <summary>The depth limit for triggers with which the last statement ended.</summary>
+    /// <summary>The trigger depth limit that was in effect when the last statement ended.</summary>
     internal int TriggerDepth { get; private set; } = TriggerFrames.DepthMax;
 
     /// <summary>Lowers the depth limit for triggers until <see cref="EndSteps"/>.</summary>
-    /// <param name="depth">The limit. SQLite reads it whenever a trigger starts (OP_Program in its vdbe.c).</param>
+    /// <param name="depth">The limit, which SQLite reads whenever a trigger starts (OP_Program in vdbe.c).</param>
     /// <param name="afterSteps">The limit takes effect after this many steps at the latest.</param>
     internal void LimitTriggerDepth(int depth, long afterSteps)
     {
@@ -26,10 +26,13 @@ internal sealed unsafe partial class WriterHooks
         ApplyPendingDepth();
     }
 
-    /// <summary>Lowers the limit once a statement has entered frames of so many words.</summary>
+    /// <summary>
+    /// Lowers the trigger depth limit once the trigger frames that a statement has entered total more than
+    /// <paramref name="afterWords"/> words.
+    /// </summary>
     /// <remarks>
-    /// SQLite traces the start of each trigger and foreign key action with the statement that runs it (OP_Init in its
-    /// vdbe.c). So the statements inside virtual tables can be left out, which the progress handler can't do.
+    /// SQLite traces the start of each trigger and foreign key action, and identifies the running statement (OP_Init in
+    /// vdbe.c). So unlike the progress handler, tracing can exclude the inner statements of virtual tables.
     /// </remarks>
     internal void LimitTriggerDepth(int depth, SqliteStatement statement, TriggerGraph graph, long afterWords)
     {
@@ -64,7 +67,8 @@ internal sealed unsafe partial class WriterHooks
             return;
         }
 
-        // An action is reported with the text of the whole statement, which may be long.
+        // A trigger is traced as an SQL comment. A foreign key action is traced with the text of the whole statement,
+        // which may be long.
         traced.WordsLeft -=
             text[0] == '-' && text[1] == '-'
                 ? traced.Graph.WordsOfTraced(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(text))

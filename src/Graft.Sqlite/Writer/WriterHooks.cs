@@ -17,12 +17,12 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     private const int Utf8 = 1;
 
-    // Allows our functions in defaults, triggers and views even if the schema is untrusted. They are not DETERMINISTIC,
-    // so indexes reject them.
+    // Allows Graft's functions in defaults, triggers and views even if the schema is untrusted. The functions are not
+    // DETERMINISTIC, so indexes reject them.
     private const int Innocuous = 0x200000;
 
-    // A SQL function receives only its context, and two libraries may be loaded. So a thread-static field identifies
-    // the owner.
+    // A SQL function receives only a context pointer, and two libraries may be loaded. So a thread-static field
+    // identifies the owning hooks.
     [ThreadStatic]
     private static WriterHooks? _running;
 
@@ -58,7 +58,8 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     internal WriteAuthorizer Authorizer { get; }
 
     /// <summary>
-    /// Supplies rowids for the rows of interactive transactions; null if the rule set does not support them.
+    /// Supplies rowids for the rows of interactive transactions; null if the rule set does not support such
+    /// transactions.
     /// </summary>
     internal IdSource? Ids { get; set; }
 
@@ -108,8 +109,8 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// <summary>The number of pages in the WAL, as of the last commit.</summary>
     internal int WalPages { get; private set; }
 
-    // sqlite3_total_changes counts for the lifetime of the connection, and its 32 bits wrap around. Differences are
-    // correct modulo 2^32, so all arithmetic on the counter is unchecked.
+    // sqlite3_total_changes is a 32-bit counter that covers the lifetime of the connection and wraps around.
+    // Differences are correct modulo 2^32, so all arithmetic on the counter is unchecked.
     private int EntryChanges => unchecked(_connection.Library.TotalChanges(_connection.Handle) - _totalChangesBase);
 
     public void Dispose()
@@ -234,8 +235,8 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
-            WriterHooks? me = _running;
-            me?._connection.Library.ResultInt64(context, unchecked((long)me._random.Next()));
+            WriterHooks? hooks = _running;
+            hooks?._connection.Library.ResultInt64(context, unchecked((long)hooks._random.Next()));
         }
         catch (Exception exception)
         {
@@ -248,23 +249,23 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
-            WriterHooks? me = _running;
-            if (me is null)
+            WriterHooks? hooks = _running;
+            if (hooks is null)
             {
                 return;
             }
 
-            SqliteLibrary library = me._connection.Library;
-            long wanted = Math.Max(1, library.ValueInt64(values[0]));
-            if (wanted > me.ValueBytesMax)
+            SqliteLibrary library = hooks._connection.Library;
+            long length = Math.Max(1, library.ValueInt64(values[0]));
+            if (length > hooks.ValueBytesMax)
             {
                 library.ResultTooBig(context);
                 return;
             }
 
-            void* bytes = NativeMemory.Alloc((nuint)wanted);
-            me._random.Fill(new Span<byte>(bytes, (int)wanted));
-            library.ResultBlob(context, (byte*)bytes, (int)wanted, SqliteLibrary.Transient);
+            void* bytes = NativeMemory.Alloc((nuint)length);
+            hooks._random.Fill(new Span<byte>(bytes, (int)length));
+            library.ResultBlob(context, (byte*)bytes, (int)length, SqliteLibrary.Transient);
             NativeMemory.Free(bytes);
         }
         catch (Exception exception)
@@ -273,18 +274,18 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         }
     }
 
-    // The override applies until a trigger's statement sets a new count.
+    // The value set by ShowChanges applies until a trigger's statement sets a new count.
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void Changes(nint context, int count, nint* values)
     {
         try
         {
-            WriterHooks? me = _running;
-            if (me is not null)
+            WriterHooks? hooks = _running;
+            if (hooks is not null)
             {
-                SqliteLibrary library = me._connection.Library;
-                int changes = library.Changes(me._connection.Handle);
-                library.ResultInt64(context, changes == 0 ? me._shownChanges ?? 0 : changes);
+                SqliteLibrary library = hooks._connection.Library;
+                int changes = library.Changes(hooks._connection.Handle);
+                library.ResultInt64(context, changes == 0 ? hooks._shownChanges ?? 0 : changes);
             }
         }
         catch (Exception exception)
@@ -298,10 +299,10 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
-            WriterHooks? me = _running;
-            if (me is not null)
+            WriterHooks? hooks = _running;
+            if (hooks is not null)
             {
-                me._connection.Library.ResultInt64(context, me.EntryChanges);
+                hooks._connection.Library.ResultInt64(context, hooks.EntryChanges);
             }
         }
         catch (Exception exception)
@@ -336,7 +337,8 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
-            // Deleting such a row is harmless, and is the way to get rid of one that was loaded.
+            // Deleting a row with the maximum rowid is harmless, and is the way to remove one that came from a loaded
+            // file.
             if (rowId == long.MaxValue && operation != (int)AuthorizerAction.Delete)
             {
                 Of(argument).SawLastRowId = true;
@@ -346,7 +348,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             if (
                 rowId == AutomergeRow
                 && operation != (int)AuthorizerAction.Delete
-                && Of(argument).Authorizer.IsStatOfVirtual(SqliteLibrary.Span(table))
+                && Of(argument).Authorizer.IsStatShadowTable(SqliteLibrary.Span(table))
             )
             {
                 Of(argument).SawAutomerge = true;
@@ -394,14 +396,14 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
-            WriterHooks me = Of(argument);
-            if (me.IsNested || --me._callsLeft >= 0)
+            WriterHooks hooks = Of(argument);
+            if (hooks.IsNested || --hooks._callsLeft >= 0)
             {
-                me.ApplyPendingDepth();
+                hooks.ApplyPendingDepth();
                 return 0;
             }
 
-            me.WasInterrupted = true;
+            hooks.WasInterrupted = true;
             return 1;
         }
         catch (Exception exception)

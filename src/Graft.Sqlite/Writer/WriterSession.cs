@@ -11,8 +11,11 @@ internal sealed class WriterSession : IDisposable
         + " CREATE TABLE IF NOT EXISTS _graft_setting(name TEXT PRIMARY KEY, value) WITHOUT ROWID;"
         + " CREATE TABLE IF NOT EXISTS _graft_load(offset INTEGER PRIMARY KEY, bytes BLOB NOT NULL);";
 
-    /// <summary>Makes a copy of a database one that isn't ours.</summary>
-    /// <remarks>With foreign keys on, a client's key to an internal table could fail the drops, or cascade.</remarks>
+    /// <summary>The SQL that drops Graft's internal tables from a copy, leaving an ordinary SQLite database.</summary>
+    /// <remarks>
+    /// Turns foreign keys off, because a client's foreign key to an internal table could make the drops fail or
+    /// cascade.
+    /// </remarks>
     internal const string WithoutOwnTables =
         "PRAGMA foreign_keys=OFF; DROP TABLE _graft_row; DROP TABLE _graft_setting; DROP TABLE _graft_load;";
 
@@ -21,12 +24,15 @@ internal sealed class WriterSession : IDisposable
     /// </summary>
     internal const string TimeZoneSetting = "time zone";
 
-    /// <summary>The setting that is 1 if <c>DROP TABLE</c> cascades. Snapshots contain it; backups don't.</summary>
+    /// <summary>
+    /// The name of the setting that is 1 if <c>DROP TABLE</c> cascades. The setting is included in snapshots but not in
+    /// backups.
+    /// </summary>
     internal const string DropTableCascadeSetting = "drop table cascade";
 
     /// <summary>
-    /// <c>SQLITE_DBCONFIG_ENABLE_FKEY</c> (https://sqlite.org/c3ref/c_dbconfig_defensive.html). Unlike the pragma it
-    /// works within a transaction, and the batch has one.
+    /// <c>SQLITE_DBCONFIG_ENABLE_FKEY</c> (https://sqlite.org/c3ref/c_dbconfig_defensive.html). Unlike the pragma, this
+    /// option works inside a transaction, and every batch runs in one.
     /// </summary>
     internal const int EnableForeignKeys = 1002;
 
@@ -62,8 +68,8 @@ internal sealed class WriterSession : IDisposable
         {
             connection.Execute($"BEGIN IMMEDIATE; {OwnTables} COMMIT");
 
-            // SQLite opens the temp database when a statement first names it, even unsuccessfully, and from then on
-            // some statements take one more step. Open it now so that all nodes count alike.
+            // SQLite opens the temp database when a statement first refers to it, even unsuccessfully, and from then on
+            // some statements take one more step. Open the temp database now so that all nodes count the same steps.
             connection.Execute("CREATE TEMP TABLE opened(x); DROP TABLE temp.opened;");
             if (Rules.HidesOwnTables)
             {
@@ -76,12 +82,14 @@ internal sealed class WriterSession : IDisposable
             _row = (
                 Own("DELETE FROM _graft_row WHERE 0"),
                 Own(
-                    "INSERT INTO _graft_row(key, value) VALUES(?1, ?2) ON CONFLICT(key) DO UPDATE SET value=excluded.value"
+                    "INSERT INTO _graft_row(key, value) VALUES(?1, ?2) ON CONFLICT(key) DO UPDATE SET "
+                        + "value=excluded.value"
                 ),
                 Own("DELETE FROM _graft_row WHERE key=?1")
             );
             _setSetting = Own(
-                "INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET value=excluded.value"
+                "INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET "
+                    + "value=excluded.value"
             );
             Cache.ExpiryProbe = Own("SELECT 1 WHERE 0");
             Entry = new Savepoint(this, "graft_entry");
@@ -113,7 +121,9 @@ internal sealed class WriterSession : IDisposable
     /// <summary>The agreed time zone; null if none has been agreed, in which case local time is UTC.</summary>
     internal SqlTimeZone? AgreedTimeZone { get; private set; }
 
-    /// <summary>The committed value of <see cref="DropTableCascadeSetting"/>, for status reports. Any thread.</summary>
+    /// <summary>
+    /// The committed value of <see cref="DropTableCascadeSetting"/>, for status reports. Thread-safe.
+    /// </summary>
     internal bool DropTableCascade
     {
         get => Volatile.Read(ref field);
@@ -133,7 +143,7 @@ internal sealed class WriterSession : IDisposable
     /// <summary>The schema's names.</summary>
     internal SchemaNames Names { get; private set; } = SchemaNames.Empty;
 
-    /// <summary>Which triggers fire which. It is built on first use after each change of the schema.</summary>
+    /// <summary>The graph of which triggers fire which others, built on first use after each schema change.</summary>
     internal TriggerGraph TriggerGraph => _triggerGraph ??= new TriggerGraph(Names.Objects, Costs);
 
     /// <summary>The savepoint around an entry.</summary>
@@ -160,7 +170,7 @@ internal sealed class WriterSession : IDisposable
 
     /// <summary>
     /// Increases whenever the schema, statistics or time zone may have changed, which makes another connection's cached
-    /// copies stale. Read it between transactions.
+    /// copies stale. Read only between transactions.
     /// </summary>
     internal long SchemaNumber { get; private set; }
 
@@ -228,7 +238,7 @@ internal sealed class WriterSession : IDisposable
     /// <summary>Commits the transaction.</summary>
     /// <exception cref="SqliteException">
     /// The commit failed, or a file operation has failed since the transaction began. SQLite does not always report
-    /// such a failure, and results may have been affected by it.
+    /// such a failure, which may have affected the results.
     /// </exception>
     internal void Commit()
     {
@@ -246,7 +256,7 @@ internal sealed class WriterSession : IDisposable
         {
             throw new SqliteException(
                 ResultCode.InputOutput,
-                "A call to a file of the database has failed; what is in memory may rest on that."
+                "I/O error on a database file; the data cached in memory may be invalid."
             );
         }
     }
@@ -263,7 +273,7 @@ internal sealed class WriterSession : IDisposable
         Hooks.Settings.AreStale = true;
 
         // If a virtual table has an inner statement active, as R-trees do, OR ROLLBACK ends only the write transaction.
-        // The table finishes its statement afterwards, and SQLite keeps the read transaction until another statement
+        // The inner statement finishes afterwards, and SQLite keeps the read transaction open until another statement
         // completes (sqlite3BtreeRollback and btreeEndTransaction in btree.c).
         if (Connection.IsReading)
         {
@@ -283,9 +293,9 @@ internal sealed class WriterSession : IDisposable
     {
         SqliteStatement statement = value is null ? _row.Delete : _row.Set;
         statement.BindBlob(1, key);
-        if (value is { } some)
+        if (value is { } bytes)
         {
-            statement.BindBlob(2, some.Span);
+            statement.BindBlob(2, bytes.Span);
         }
 
         statement.Run();
@@ -322,7 +332,8 @@ internal sealed class WriterSession : IDisposable
         _triggers ??= TableShape
             .Column(
                 Connection,
-                "SELECT name FROM sqlite_master WHERE type='trigger' AND name NOT IN (SELECT name FROM sqlite_master WHERE type='view')"
+                "SELECT name FROM sqlite_master WHERE type='trigger' AND name NOT IN (SELECT name FROM "
+                    + "sqlite_master WHERE type='view')"
             )
             .ToHashSet(StringComparer.Ordinal);
 
@@ -343,8 +354,10 @@ internal sealed class WriterSession : IDisposable
         (string Name, string Sql)[] tables =
         [
             .. objects
-                .Where(static one => one.IsVirtual)
-                .Select(static one => (NameText.Of(one.Name), Encoding.UTF8.GetString(one.Sql))),
+                .Where(static schemaObject => schemaObject.IsVirtual)
+                .Select(static schemaObject =>
+                    (NameText.Of(schemaObject.Name), Encoding.UTF8.GetString(schemaObject.Sql))
+                ),
         ];
         Hooks.Authorizer.SetVirtualTables(tables);
         ShadowTableReferences shadows = Rules.GuardsShadowTables
@@ -360,7 +373,7 @@ internal sealed class WriterSession : IDisposable
     /// Connects the virtual tables. Otherwise each connects on first use, running its own inner statements.
     /// </summary>
     /// <remarks>
-    /// Connecting here makes it happen at the same point on every node, and outside the preparation of a client's
+    /// This way the tables connect at the same point on every node, and outside the preparation of a client's
     /// statement. A table that cannot be connected reports the error when it is used.
     /// </remarks>
     internal static void Connect(SqliteConnection connection, IEnumerable<string> virtualTables)
@@ -368,8 +381,8 @@ internal sealed class WriterSession : IDisposable
         foreach (string name in virtualTables)
         {
             byte[] read = NameText.Bytes($"SELECT 1 FROM {TableShape.Quoted(name)}");
-            connection.TryPrepare(read, keep: false, out SqliteStatement? connects, out _);
-            connects?.Dispose();
+            connection.TryPrepare(read, keep: false, out SqliteStatement? statement, out _);
+            statement?.Dispose();
         }
     }
 
@@ -400,10 +413,10 @@ internal sealed class WriterSession : IDisposable
         return read.StepOrThrow() ? read.Integer(0) : 0;
     }
 
-    /// <summary>Whether the schema has more objects than SQLite's compiler has stack for.</summary>
+    /// <summary>Whether the schema has enough objects to risk a stack overflow in SQLite's compiler.</summary>
     internal bool HasTooManyObjects() => HasTooManyObjects(Connection);
 
-    /// <summary>Whether a database's schema has more objects than SQLite's compiler has stack for.</summary>
+    /// <summary>Whether a database's schema has enough objects to risk a stack overflow in SQLite's compiler.</summary>
     internal static bool HasTooManyObjects(SqliteConnection connection)
     {
         using SqliteStatement count = connection.Prepare(
@@ -414,7 +427,7 @@ internal sealed class WriterSession : IDisposable
     }
 
     /// <summary>Whether a client's object has taken a name that is reserved for Graft.</summary>
-    internal bool HasForeignOwnNames() =>
+    internal bool HasReservedNameConflict() =>
         Connection.Scalar(
             $"SELECT count(*)<>{OwnNames.TableCount} FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'"
         ) != "0";
@@ -425,12 +438,13 @@ internal sealed class WriterSession : IDisposable
     /// <summary>The reason to reject a foreign key to one of Graft's tables; null if there is none.</summary>
     internal string? FindKeyToOwnTable()
     {
-        if (!Names.MentionsOwn)
+        if (!Names.MentionsInternalTables)
         {
             return null;
         }
 
-        // Every entry starts with this statement. A node that can't compile it has always halted at this point.
+        // Every entry starts with this statement. Nodes have always halted if it does not compile, so rejecting the key
+        // in that case is safe under older rule sets too.
         using SqliteStatement? first = Connection.PrepareIfValid("DELETE FROM _graft_row WHERE 0");
         return Rules.RejectsKeysToOwnTables || first is null
             ? OwnTableReferences.Find(Connection, Names.Objects)
@@ -443,8 +457,8 @@ internal sealed class WriterSession : IDisposable
     /// </summary>
     internal void ReloadStatistics()
     {
-        // ANALYZE of the schema table would also reload them, but keeps the old sizes of tables that no longer have
-        // statistics. Rolling back a schema change makes SQLite discard its whole cached schema.
+        // ANALYZE of the schema table would also reload the statistics, but keeps the old sizes of tables that no
+        // longer have any. Rolling back a schema change makes SQLite discard the whole cached schema.
         _reload.Begin();
         TouchSchema();
         _reload.Undo();
@@ -452,7 +466,8 @@ internal sealed class WriterSession : IDisposable
         ReloadSchema();
     }
 
-    // While foreign keys are on, a key to a column of sqlite_master makes every CREATE fail to compile.
+    // Makes a schema change. While foreign keys are on, a foreign key to a column of sqlite_master makes every CREATE
+    // fail to compile, so they are turned off if necessary.
     private void TouchSchema()
     {
         const string Create = "CREATE VIEW _graft_reload AS SELECT 1";

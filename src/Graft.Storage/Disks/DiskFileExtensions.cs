@@ -3,7 +3,9 @@ namespace Graft.Storage;
 /// <summary>Helpers built on <see cref="IDiskFile"/>.</summary>
 internal static class DiskFileExtensions
 {
-    /// <summary>Reads until the buffer is full. A short read does not mean end of file (bug museum H14).</summary>
+    /// <summary>
+    /// Reads until the buffer is full. A short read does not mean end of file (docs/internals/museum.md, H14).
+    /// </summary>
     /// <returns>False if the file ends first.</returns>
     internal static bool TryReadFully(this IDiskFile file, Span<byte> buffer, long offset)
     {

@@ -6,18 +6,18 @@ namespace Graft.Storage;
 /// <summary>Checks at startup that fsync can be trusted in the data directory.</summary>
 /// <remarks>
 /// <para>
-/// <b>What it verifies.</b> Files can be created, written, fsynced, read back through a second handle and deleted.
-/// Directories can be fsynced, which some network and user-space file systems don't support. On macOS, the file system
-/// supports F_FULLFSYNC. A failed fsync raises an exception: the test provokes one through the normal code path, on a
-/// handle that does not support fsync. This detects a runtime, library or build that ignores the result (as .NET 10.0's
-/// own flush does on Linux) before any write is acknowledged.
+/// <b>Verified.</b> Files can be created, written, fsynced, read back through a second handle and deleted. Directories
+/// can be fsynced, which some network and user-space file systems don't support. On macOS, the file system supports
+/// F_FULLFSYNC. A failed fsync raises an exception: the test provokes one through the normal code path, on a handle
+/// that does not support fsync. This detects a runtime, library or build that ignores the result (as .NET 10.0's own
+/// flush does on Linux) before any write is acknowledged.
 /// </para>
 /// <para>
-/// <b>What it cannot verify.</b> A successful fsync may not have reached the medium: a drive, controller or hypervisor
-/// that acknowledges from volatile memory passes, and only a power failure reveals it. Device errors can't be provoked
-/// without privileges, so tests inject EIO and ENOSPC into this code instead. The data is read back from the page
-/// cache, so a match shows only that reads and writes agree. On Windows the directory check does nothing, because there
-/// is no directory fsync.
+/// <b>Not verified.</b> A successful fsync may not have reached the medium: a drive, controller or hypervisor that
+/// acknowledges from volatile memory passes, and only a power failure reveals the problem. Device errors can't be
+/// provoked without privileges, so tests inject EIO and ENOSPC into this code instead. The data is read back from the
+/// page cache, so a match shows only that reads and writes agree. The directory check does nothing on Windows, which
+/// cannot fsync directories.
 /// </para>
 /// </remarks>
 public static class DiskSelfTest
@@ -32,23 +32,23 @@ public static class DiskSelfTest
     /// the disk I/O completes.
     /// </remarks>
     /// <param name="disk">The data directory.</param>
-    /// <returns>The result. Disk failures of any kind are reported in it, not thrown.</returns>
+    /// <returns>The result, which also reports any disk failure. Disk failures are not thrown.</returns>
     public static DiskSelfTestResult Run(FileDisk disk)
     {
         ArgumentNullException.ThrowIfNull(disk);
         try
         {
-            return new DiskSelfTestResult(WriteAndReadBack(disk) ?? FailAFlush(disk) ?? CleanUp(disk));
+            return new DiskSelfTestResult(WriteAndReadBack(disk) ?? ProvokeFlushFailure(disk) ?? CleanUp(disk));
         }
-        catch (DiskException full) when (full.Error == DiskError.NoSpace)
+        catch (DiskException exception) when (exception.Error == DiskError.NoSpace)
         {
-            // A full disk is no evidence of unreliable fsync, and a node that refused to start would be missing from
+            // A full disk does not imply that fsync is unreliable, and a node that refused to start could not vote in
             // elections.
             return new DiskSelfTestResult(null);
         }
         catch (DiskException failure)
         {
-            return new DiskSelfTestResult($"The data directory can't be trusted with data. {failure.Message}");
+            return new DiskSelfTestResult($"The data directory failed the disk self-test. {failure.Message}");
         }
     }
 
@@ -67,20 +67,21 @@ public static class DiskSelfTest
 
         disk.FlushDirectory("");
         byte[] found = new byte[text.Length + 1];
-        using IDiskFile again = disk.Open(FileName, DiskAccess.Read);
-        int length = again.Read(found, 0);
+        using IDiskFile reopened = disk.Open(FileName, DiskAccess.Read);
+        int length = reopened.Read(found, 0);
         return found.AsSpan(0, length).SequenceEqual(text)
             ? null
-            : $"The data directory can't be trusted with data. {text.Length} bytes were written and flushed, and {length} came back that differ from them.";
+            : $"The data directory failed the disk self-test. {text.Length} bytes were written and fsynced, but "
+                + $"the {length} bytes that were read back do not match.";
     }
 
-    private static string? FailAFlush(FileDisk disk)
+    private static string? ProvokeFlushFailure(FileDisk disk)
     {
         SystemResult opened = disk.OpenUnflushable(FileName, out SafeFileHandle handle);
-        using MachineFile file = new(disk.Calls, handle, "the handle of the self-test");
+        using MachineFile file = new(disk.Calls, handle, "the self-test handle");
         if (opened.Failed)
         {
-            return $"Whether a failed flush is reported could not be tested: {disk.Calls.Describe(opened.Error)}.";
+            return $"Could not test whether fsync failures are reported: {disk.Calls.Describe(opened.Error)}.";
         }
 
         try
@@ -92,7 +93,8 @@ public static class DiskSelfTest
             return null;
         }
 
-        return "A flush that must fail succeeded: this runtime or its C library swallows the result, and no flush can be believed.";
+        return "An fsync that should have failed reported success. The .NET runtime or the C library ignores fsync "
+            + "errors, so writes may not be durable.";
     }
 
     private static string? CleanUp(FileDisk disk)

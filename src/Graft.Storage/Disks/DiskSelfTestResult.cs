@@ -13,5 +13,6 @@ public sealed class DiskSelfTestResult
 
     /// <inheritdoc/>
     public override string ToString() =>
-        Failure ?? "The data directory writes, flushes, reads back, and reports a flush that fails.";
+        Failure
+        ?? "The data directory passed the disk self-test: write, fsync, read-back and fsync error reporting all work.";
 }

@@ -30,7 +30,7 @@ public sealed class FileDisk : IDisk
 
     /// <summary>Creates a disk for a directory, without accessing the file system.</summary>
     /// <param name="root">
-    /// The data directory. It need not exist: <see cref="CreateDirectory"/> creates it, even when called for a
+    /// The data directory, which need not exist yet. <see cref="CreateDirectory"/> creates it, even when called for a
     /// subdirectory.
     /// </param>
     public FileDisk(string root)
@@ -74,9 +74,9 @@ public sealed class FileDisk : IDisk
         }
     }
 
-    // Makes the directory entry of the root, or of its deepest existing ancestor, durable. Its creator may have crashed
-    // before the fsync, which would put all acknowledged data at risk. Higher directories were durable before it was
-    // created.
+    // Makes the directory entry of the root, or of the root's deepest existing ancestor, durable. The process that
+    // created that directory may have crashed before the fsync, which would put all acknowledged data at risk. Higher
+    // directories were already durable by then.
     private void EnsureRootDurable(string? last)
     {
         if (
@@ -93,7 +93,7 @@ public sealed class FileDisk : IDisk
         {
             FlushDirectoryAt(parent, parent, isAbove: true);
         }
-        catch (DiskException refused) when (refused.Error == DiskError.Denied)
+        catch (DiskException exception) when (exception.Error == DiskError.Denied)
         {
             // Without permission, we can't have created anything in that parent either.
         }
@@ -107,7 +107,8 @@ public sealed class FileDisk : IDisk
     /// <inheritdoc/>
     public IReadOnlyList<string> ListDirectories(string directory) => List(directory, Directory.EnumerateDirectories);
 
-    // File.Exists returns false on permission and I/O errors, and a node that finds no log starts over as a new node.
+    // Avoids File.Exists, which returns false on permission and I/O errors. A node that finds no log starts over as a
+    // new node.
     /// <inheritdoc/>
     public bool FileExists(string file)
     {
@@ -189,7 +190,7 @@ public sealed class FileDisk : IDisk
             if (locked.Failed)
             {
                 throw _calls.Classify(locked.Error) == DiskError.Locked
-                    ? new DiskException(DiskError.Locked, "lock", file, $"it is held by {ReadHolder(content)}")
+                    ? new DiskException(DiskError.Locked, "lock", file, $"the lock is held by {ReadHolder(content)}")
                     : Error("lock", file, locked.Error);
             }
 
@@ -215,11 +216,11 @@ public sealed class FileDisk : IDisk
     {
         byte[] text = new byte[1024];
         string holder = Encoding.UTF8.GetString(text, 0, content.Read(text, 0)).Trim();
-        return holder.Length == 0 ? "another process, which has not written its name yet" : holder;
+        return holder.Length == 0 ? "another process, which has not yet identified itself" : holder;
     }
 
-    // The data directory may be mounted under a read-only file system. That supports no fsync and needs none, so the
-    // error is ignored above the root.
+    // The data directory may be mounted under a read-only file system, which neither supports nor needs fsync. So the
+    // "not supported" error is ignored above the root.
     private void FlushDirectoryAt(string path, string directory, bool isAbove = false)
     {
         lock (_gate)
@@ -230,7 +231,7 @@ public sealed class FileDisk : IDisk
                     DiskError.Failed,
                     "flush",
                     directory,
-                    $"what it holds is unknown since an earlier failure. {earlier.Message}"
+                    $"the contents on disk are unknown after an earlier fsync failure. {earlier.Message}"
                 );
             }
         }
@@ -278,17 +279,17 @@ public sealed class FileDisk : IDisk
         {
             return [];
         }
-        catch (UnauthorizedAccessException refused)
+        catch (UnauthorizedAccessException exception)
         {
-            throw new DiskException(DiskError.Denied, "list", directory, refused.Message);
+            throw new DiskException(DiskError.Denied, "list", directory, exception.Message);
         }
-        catch (IOException failed)
+        catch (IOException exception)
         {
-            throw new DiskException(DiskError.Failed, "list", directory, failed.Message);
+            throw new DiskException(DiskError.Failed, "list", directory, exception.Message);
         }
     }
 
-    // Accept the same names on every platform: reject characters that any of them treats as a separator, drive or
+    // Accept the same names on every platform: reject characters that any platform treats as a separator, drive or
     // stream marker.
     private string Resolve(string path)
     {
@@ -301,7 +302,8 @@ public sealed class FileDisk : IDisk
         if (path.AsSpan().ContainsAny('\\', ':', '\0') || path.Split('/').Any(part => part is "" or "." or ".."))
         {
             throw new ArgumentException(
-                $"'{path}' is no path below the data directory: names separated by '/', none of them empty, '.' or '..'.",
+                $"'{path}' is not a valid path within the data directory. The path must consist of names separated "
+                    + "by '/', and no name may be empty, '.' or '..', or contain a backslash, a colon or NUL.",
                 nameof(path)
             );
         }

@@ -1,8 +1,8 @@
 namespace Graft.Storage;
 
 /// <summary>
-/// The file system interface for one node's data directory. Storage accesses the operating system only through it, so
-/// it can be simulated.
+/// The file system interface for one node's data directory. The storage layer accesses the operating system only
+/// through this interface, so that tests can simulate the disk.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -73,14 +73,14 @@ public interface IDisk
 
     /// <summary>Makes the entries of a directory durable (fsync).</summary>
     /// <exception cref="DiskException">
-    /// It is unknown which entries are durable. Never retry: as with <see cref="IDiskFile.Flush"/>, a later success
-    /// would prove nothing.
+    /// Any of the directory's entries may or may not be durable. Never retry: as with <see cref="IDiskFile.Flush"/>, a
+    /// later success would prove nothing.
     /// </exception>
     void FlushDirectory(string directory);
 
     /// <summary>
     /// Acquires an exclusive interprocess lock, which is released when the process exits for any reason. Creates the
-    /// lock file and writes <paramref name="holder"/> to it, to identify the holder to other processes.
+    /// lock file, and stores <paramref name="holder"/> there so that other processes can identify the holder.
     /// </summary>
     /// <param name="file">The path of the lock file. It remains after the lock is released.</param>
     /// <param name="holder">A one-line, human-readable description of this process.</param>

@@ -35,8 +35,8 @@ public interface IDiskFile : IDisposable
     void Write(ReadOnlySpan<ReadOnlyMemory<byte>> pieces, long offset);
 
     /// <summary>
-    /// Starts asynchronous writeback of a range, to shorten a subsequent <see cref="Flush"/>. This is only a hint: it
-    /// makes nothing durable, and errors are reported by the flush.
+    /// Starts asynchronous writeback of a range, to shorten a subsequent <see cref="Flush"/>. This call is only a hint
+    /// and makes nothing durable. Any errors are reported by the flush.
     /// </summary>
     void BeginFlush(long offset, long length) { }
 
@@ -44,9 +44,9 @@ public interface IDiskFile : IDisposable
     /// Makes all data written so far durable (fsync), including the file length needed to read it back.
     /// </summary>
     /// <exception cref="DiskException">
-    /// It is <em>impossible to know</em> which data is durable. The system may have dropped the data and cleared the
-    /// error, so that a second flush succeeds without writing it (Rebello et al., ATC'20). Never retry; stop using the
-    /// file.
+    /// The caller <em>cannot know</em> which data is durable. The system may have dropped the data and cleared the
+    /// error, so that a second flush succeeds without writing anything (Rebello et al., ATC'20). Never retry; stop
+    /// using the file.
     /// </exception>
     void Flush();
 

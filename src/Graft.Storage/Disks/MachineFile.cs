@@ -31,12 +31,12 @@ internal sealed unsafe class MachineFile : IDiskFile
         get
         {
             SystemResult length = _calls.Length(_handle);
-            return length.Failed ? throw Error("measure", length.Error) : length.Value;
+            return length.Failed ? throw Error("get the length of", length.Error) : length.Value;
         }
     }
 
-    // Continue after a short read. Treating it as end of file truncates valid data (redis-raft da13b80, dqlite
-    // f9802d0e).
+    // Continue after a short read. Treating a short read as end of file truncates valid data (redis-raft da13b80,
+    // dqlite f9802d0e).
     public int Read(Span<byte> buffer, long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -213,23 +213,23 @@ internal sealed unsafe class MachineFile : IDiskFile
                     DiskError.Failed,
                     "write",
                     _path,
-                    "the system took none of the bytes and named no error"
+                    "the system call wrote 0 bytes but reported no error"
                 );
             }
 
             offset += written.Value;
-            nuint rest = (nuint)written.Value;
-            while (count > 0 && rest >= pieces->Length)
+            nuint remaining = (nuint)written.Value;
+            while (count > 0 && remaining >= pieces->Length)
             {
-                rest -= pieces->Length;
+                remaining -= pieces->Length;
                 pieces++;
                 count--;
             }
 
             if (count > 0)
             {
-                pieces->Start += rest;
-                pieces->Length -= rest;
+                pieces->Start += remaining;
+                pieces->Length -= remaining;
             }
         }
     }
@@ -242,7 +242,7 @@ internal sealed unsafe class MachineFile : IDiskFile
                 DiskError.Failed,
                 operation,
                 _path,
-                $"what it holds is unknown since an earlier failure. {_failedFlush.Message}"
+                $"the file's contents are unknown because an earlier fsync failed. {_failedFlush.Message}"
             );
         }
     }

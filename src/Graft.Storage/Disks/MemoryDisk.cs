@@ -5,8 +5,9 @@ namespace Graft.Storage;
 /// process exits.
 /// </summary>
 /// <remarks>
-/// It follows the semantics of <see cref="IDisk"/> but has no I/O faults. An open file stays usable after it is deleted
-/// or replaced, a directory must exist before files are created in it, and a file opened for reading can't be written.
+/// This class follows the semantics of <see cref="IDisk"/> but has no I/O faults. An open file stays usable after it is
+/// deleted or replaced, a file's directory must exist before the file is created, and a file opened for reading can't
+/// be written.
 /// </remarks>
 public sealed class MemoryDisk : IDisk
 {
@@ -25,7 +26,7 @@ public sealed class MemoryDisk : IDisk
             {
                 if (_files.ContainsKey(path))
                 {
-                    throw new DiskException(DiskError.Exists, "create directory", path, "a file has this name");
+                    throw new DiskException(DiskError.Exists, "create directory", path, "a file with this name exists");
                 }
             }
 
@@ -73,7 +74,12 @@ public sealed class MemoryDisk : IDisk
             {
                 if (exists || _directories.Contains(file))
                 {
-                    throw new DiskException(DiskError.Exists, "create", file, "the name is taken");
+                    throw new DiskException(
+                        DiskError.Exists,
+                        "create",
+                        file,
+                        "a file or directory with this name exists"
+                    );
                 }
 
                 RequireDirectory(ParentOf(file), "create", file);
@@ -138,7 +144,7 @@ public sealed class MemoryDisk : IDisk
         {
             if (_holders.TryGetValue(file, out string? other))
             {
-                throw new DiskException(DiskError.Locked, "lock", file, $"it is held: {other}");
+                throw new DiskException(DiskError.Locked, "lock", file, $"the lock is held by {other}");
             }
 
             RequireDirectory(ParentOf(file), "lock", file);

@@ -53,7 +53,7 @@ internal sealed class MemoryFile(string path, MemoryContent content, bool isWrit
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         if (!isWritable)
         {
-            throw new DiskException(DiskError.Denied, operation, path, "it was opened to be read");
+            throw new DiskException(DiskError.Denied, operation, path, "the file was opened read-only");
         }
     }
 }

@@ -44,7 +44,8 @@ internal sealed class DirectoryIdentity
         catch (DiskException failure) when (failure.Error == DiskError.Locked)
         {
             throw new StorageRefusedException(
-                $"The data directory is in use. {failure.Message.TrimEnd('.')}. Two processes on one log would destroy it; stop the other first."
+                $"The data directory is in use by another process. {failure.Message.TrimEnd('.')}. "
+                    + "Stop that process first, because two processes writing to one log would corrupt it."
             );
         }
         catch (DiskException failure)
@@ -67,7 +68,9 @@ internal sealed class DirectoryIdentity
         else if (hasLog)
         {
             throw new StorageRefusedException(
-                "The data directory has a log but no file 'identity', so nothing says whose log it is. Restore the file, or give the node an empty directory: it then joins as a new node."
+                "The data directory contains a log but no 'identity' file, so the node that owns the log can't be "
+                    + "verified. Restore the file, or start the node with an empty data directory to join "
+                    + "as a new node."
             );
         }
         else
@@ -90,8 +93,8 @@ internal sealed class DirectoryIdentity
     }
 
     /// <summary>
-    /// Raises the incarnation when the log records a later start than both copies do. It must be persisted now, or a
-    /// crash before the first batch would let the next start reuse the number.
+    /// Raises the incarnation when the log records a later start than both copies of the identity do. The new value
+    /// must be persisted now, or a crash before the first batch would let the next start reuse the number.
     /// </summary>
     internal void Raise(uint incarnation)
     {
@@ -125,7 +128,9 @@ internal sealed class DirectoryIdentity
             throw _unreadable
                 ?? (Exception)
                     new StorageRefusedException(
-                        "The file 'identity' is damaged in both its copies, so nothing says whose log this is. Restore the file, or give the node an empty directory: it then joins as a new node."
+                        "Both copies of the node identity in the 'identity' file are corrupt, so the node that owns "
+                            + "the log can't be verified. Restore the file, or start the node with an empty data "
+                            + "directory to join as a new node."
                     );
         }
 
@@ -137,21 +142,23 @@ internal sealed class DirectoryIdentity
         if (Incarnation > uint.MaxValue - 3)
         {
             throw new StorageRefusedException(
-                $"The directory says that it was started {Incarnation} times, and there is no number for the next start. Give the node an empty directory: it then joins as a new node."
+                $"The data directory's incarnation (start count) is {Incarnation} and can't be increased any "
+                    + "further. Start the node with an empty data directory to join as a new node."
             );
         }
 
         EnsureDurable();
         if (!hasFirst || !hasSecond)
         {
-            // The unreadable copy may have been one start newer, so skip a number. The next write replaces the corrupt
-            // copy.
+            // The unreadable copy may have held the next incarnation, so skip one number. The next write replaces the
+            // corrupt copy.
             Incarnation++;
         }
     }
 
-    // Rewrites and fsyncs the newer copy, which may exist only in the page cache if its fsync failed or its process was
-    // killed first. The other copy is durable, and must not be overwritten until this one is too.
+    // Rewrites and fsyncs the newer copy, which may exist only in the page cache if an fsync failed or the previous
+    // process was killed before the fsync. The older copy is durable, and must not be overwritten until the newer one
+    // is too.
     private void EnsureDurable()
     {
         using IDiskFile file = _disk.Open(Path, DiskAccess.ReadWrite);
@@ -181,9 +188,9 @@ internal sealed class DirectoryIdentity
                 return false;
             }
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
-            _unreadable = unreadable;
+            _unreadable = exception;
             return false;
         }
 
@@ -191,7 +198,8 @@ internal sealed class DirectoryIdentity
         if (version > CurrentVersion)
         {
             throw new StorageRefusedException(
-                $"The data directory was written in format {version}; this program knows formats up to {CurrentVersion}. Start it with a newer program."
+                $"The data directory uses format version {version}, but this version of Graft supports only "
+                    + $"versions up to {CurrentVersion}. Upgrade Graft on this node."
             );
         }
 
@@ -200,7 +208,8 @@ internal sealed class DirectoryIdentity
         if (cluster != _options.Cluster || node != _options.Node)
         {
             throw new StorageRefusedException(
-                $"The data directory belongs to node {node} of cluster {cluster}; this is node {_options.Node} of cluster {_options.Cluster}. Check the directory that was given."
+                $"The data directory belongs to node {node} of cluster {cluster}, but this is node {_options.Node} "
+                    + $"of cluster {_options.Cluster}. Check the data directory path."
             );
         }
 

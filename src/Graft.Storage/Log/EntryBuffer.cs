@@ -3,7 +3,9 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>Receives the entries of a log read. The payloads are copies, valid until the buffer is reused.</summary>
-/// <remarks>Reuse a buffer for successive reads, but never share it between readers (bug museum H17).</remarks>
+/// <remarks>
+/// Reuse a buffer for successive reads, but never share one between readers (H17 in docs/internals/museum.md).
+/// </remarks>
 public sealed class EntryBuffer
 {
     private readonly List<StoredEntry> _entries = [];

@@ -5,12 +5,14 @@ namespace Graft.Storage;
 
 /// <summary>The end-to-end checksum of an entry, computed once when the entry is created.</summary>
 /// <remarks>
-/// It is verified on receipt, during recovery and on every read. Never recompute it for bytes received from elsewhere,
-/// because that would hide any corruption in transit (bug museum H17).
+/// The checksum is verified on receipt, during recovery and on every read. Never recompute the checksum of an entry
+/// received from elsewhere, because that would hide any corruption in transit (H17 in docs/internals/museum.md).
 /// </remarks>
 public static class EntryChecksum
 {
-    /// <summary>The CRC-32C of the entry's index, term, kind and payload (docs/internals/storage-format.md, 2.2).</summary>
+    /// <summary>
+    /// The CRC-32C of the entry's index, term, kind and payload (docs/internals/storage-format.md, 2.2).
+    /// </summary>
     public static uint Of(EntryId id, EntryKind kind, ReadOnlySpan<byte> payload) =>
         Of(id.Index.Value, id.Term.Value, (byte)kind, payload);
 

@@ -1,7 +1,8 @@
 namespace Graft.Storage;
 
 /// <summary>
-/// Maps each entry of a group to its location on disk. Costs four bytes per entry, plus one run per change of segment.
+/// Maps each entry of a group to a location on disk. Costs four bytes per entry, plus one run for each range of
+/// consecutive entries in the same segment.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -15,7 +16,7 @@ namespace Graft.Storage;
 /// </remarks>
 internal sealed class EntryIndex(EntryIndexPool pool)
 {
-    // Kept small, so that a garbage record with a valid checksum costs at most sixteen times its own size.
+    // Kept small, so that a garbage record with a valid checksum allocates at most sixteen times the record's size.
     internal const int BlockSize = 256;
 
     private readonly IntervalMap _segments = new();

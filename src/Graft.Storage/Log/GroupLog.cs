@@ -16,8 +16,8 @@ internal sealed class GroupLog(GroupId id, EntryIndexPool pool)
     internal LostEntries? Lost { get; set; }
 
     /// <summary>
-    /// The last record before the group was created. Older records with the same group ID belong to an earlier
-    /// incarnation of the group.
+    /// The sequence number of the last record before the group was created. Older records with the same group ID belong
+    /// to an earlier incarnation of the group.
     /// </summary>
     internal ulong Born { get; set; }
 
@@ -26,7 +26,8 @@ internal sealed class GroupLog(GroupId id, EntryIndexPool pool)
     internal ulong TouchedBefore { get; set; }
 
     /// <summary>
-    /// Whether the previous batch touched the group and the current one hasn't, so that its row must be written again.
+    /// Whether the previous batch modified the group and the current one hasn't, so that the current batch must repeat
+    /// the group's row (<see cref="GroupRow"/>).
     /// </summary>
     internal bool IsRowDue { get; set; }
 
@@ -38,7 +39,8 @@ internal sealed class GroupLog(GroupId id, EntryIndexPool pool)
     internal GroupRow Row => new(id, HardState, Start.At, Last, Lost, TouchedBy, TouchedBefore, Born);
 
     /// <summary>
-    /// Returns the ID of the entry at <paramref name="index"/>, which may be the log's start. Its term must be known.
+    /// Returns the ID of the entry at <paramref name="index"/>, which may be the log's start. The entry's term must be
+    /// known.
     /// </summary>
     internal EntryId EntryAt(LogIndex index)
     {

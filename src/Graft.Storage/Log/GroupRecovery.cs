@@ -5,13 +5,14 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>
-/// The state of one group during recovery: the effect of its records, and which entries corruption may have cost it.
+/// The state of one group during recovery: the effect of the group's records, and which entries may have been lost to
+/// corruption.
 /// </summary>
 internal sealed class GroupRecovery(GroupLog log)
 {
     private readonly SortedDictionary<ulong, (ulong Term, byte[] Body)> _memberships = [];
 
-    // The segment of each older entry, according to the newest segment.
+    // The segment that contains each older entry, according to the Runs records in the newest segment.
     private readonly IntervalMap _expected = new();
     private readonly EntrySizes _sizes = new();
 
@@ -23,7 +24,8 @@ internal sealed class GroupRecovery(GroupLog log)
     internal GroupLog Log => log;
 
     /// <summary>
-    /// Notes that records are missing. The group stays suspect until a later row shows whether they were its records.
+    /// Records that some log records are missing. The group stays suspect until a later <see cref="GroupRow"/> shows
+    /// whether the missing records belonged to this group.
     /// </summary>
     internal void OnDamage()
     {
@@ -62,8 +64,8 @@ internal sealed class GroupRecovery(GroupLog log)
     }
 
     /// <summary>
-    /// Offers an entry found in an older segment. It is accepted if it is listed as live in that segment and no newer
-    /// copy is known.
+    /// Considers an entry found in an older segment. The entry is accepted if it is listed as live in that segment and
+    /// no newer copy is known.
     /// </summary>
     /// <remarks>
     /// Index, term and segment identify an entry, unless the group was removed and recreated. So the record must also
@@ -106,8 +108,8 @@ internal sealed class GroupRecovery(GroupLog log)
             return;
         }
 
-        // The entry normally follows the last one. After corruption it may not, because a truncation or entries are
-        // missing.
+        // The entry normally follows the last one. After corruption, a truncation record or earlier entries may be
+        // missing, so the entry may overlap the log or leave a gap.
         Cut(index - 1);
         log.Last = EntryId.Of(header.Term, index);
         Place(header, segment, offset, body, isBodyIntact);
@@ -182,7 +184,8 @@ internal sealed class GroupRecovery(GroupLog log)
 
         if (row.Last.Index < log.Start.At.Index)
         {
-            // The row ends the log before its start. One of the two is wrong, so the compacted prefix is unknown.
+            // According to the row, the log ends before its start. Either the row or the start record is wrong, so the
+            // compacted prefix is unknown.
             _hasStart = false;
             return;
         }
@@ -203,8 +206,8 @@ internal sealed class GroupRecovery(GroupLog log)
         }
     }
 
-    // Resets a group that was removed and recreated in records that are missing. All earlier state belongs to its
-    // previous incarnation.
+    // Resets a group that was removed and recreated by records that are missing. All earlier state belongs to the
+    // group's previous incarnation.
     private void Reset()
     {
         log.CompactTo(LogStart.Zero, isReset: true);
@@ -225,8 +228,8 @@ internal sealed class GroupRecovery(GroupLog log)
         {
             intact = hole - 1;
             missing = _expected.TryFind(hole, out ulong segment)
-                ? $"Entry {hole} can't be read in segment {Segment.NameOf(segment)}. "
-                : $"Entry {hole} can't be read. ";
+                ? $"Entry {hole} is unreadable in segment {Segment.NameOf(segment)}. "
+                : $"Entry {hole} is unreadable. ";
         }
 
         // Unless a later row confirmed them, entries above the commit index at the point of corruption may have been
@@ -247,8 +250,9 @@ internal sealed class GroupRecovery(GroupLog log)
             log.Lost = new LostEntries(mark);
             Cut(intact);
             notes.Add(
-                $"{log.Id} lost entries. {missing}It holds them up to {log.Last} and may have acknowledged "
-                    + $"{(mark is { } id ? $"up to {id}" : "more, nobody knows how far")}. It votes with care and refills from its leader."
+                $"{log.Id} lost entries. {missing}This node has entries up to {log.Last} but may have acknowledged "
+                    + $"{(mark is { } id ? $"entries up to {id}" : "an unknown number of later entries")}. "
+                    + "Its voting is restricted until it recovers the lost entries from the leader."
             );
         }
 

@@ -10,7 +10,8 @@ public interface IEntrySource
     /// completes.
     /// </summary>
     /// <remarks>
-    /// The core requests only entries that its host gave it, so a missing entry is a bug and must throw.
+    /// The Raft core requests only entries that the host has supplied, so a missing entry is a bug and this method must
+    /// throw.
     /// </remarks>
     StoredEntry Find(GroupId group, EntryId id);
 }

@@ -16,10 +16,12 @@ internal sealed class LogEnd(SegmentFiles files)
 
     private SegmentImage Image => files.Image;
 
-    /// <summary>Reads segments from the newest backwards, until it finds one with an intact first batch.</summary>
+    /// <summary>
+    /// Reads segments from newest to oldest, stopping at the first segment with an intact first batch.
+    /// </summary>
     /// <remarks>
     /// An intact first batch fully describes the earlier log. Later segments are included only if their first batch is
-    /// corrupt. One whose first batch was never completed contains nothing that was acknowledged.
+    /// corrupt. A segment whose first batch was never completed contains nothing that was acknowledged.
     /// </remarks>
     /// <param name="all">All segments.</param>
     /// <param name="named">
@@ -76,8 +78,10 @@ internal sealed class LogEnd(SegmentFiles files)
         return first >= 0 && Image.TryRead(first, out header) ? (header.Sequence, header.Batch) : null;
     }
 
-    /// <summary>Whether a later batch was started, which proves that this one was durable.</summary>
-    /// <remarks>This holds wherever the later batch was written, and even if it was never completed.</remarks>
+    /// <summary>Whether a later batch was started, which proves that the given batch was durable.</summary>
+    /// <remarks>
+    /// The proof holds wherever the later batch was written, and even if that batch was never completed.
+    /// </remarks>
     internal bool HasLaterBatch(ulong batch)
     {
         if (Planted.RotTakenForTorn || Math.Max(Image.HighestBatch(), _laterBatch) <= batch)
@@ -137,7 +141,8 @@ internal sealed class LogEnd(SegmentFiles files)
         return named;
     }
 
-    // A segment may be gone once the batch that retires it is durable, that is, complete or followed by another batch.
+    // A segment's file may be deleted or reused once the batch with the retire record is durable, that is, complete or
+    // followed by another batch.
     private void AddRetired(SortedSet<ulong> all)
     {
         ulong whole = 0;

@@ -24,7 +24,7 @@ public sealed record LogOptions
     /// <summary>
     /// A one-line description of the process and its host, shown to any process that finds the directory locked.
     /// </summary>
-    public string Holder { get; init; } = "another log of this process";
+    public string Holder { get; init; } = "another log in this process";
 
     /// <summary>
     /// Whether to verify first that fsync can be trusted (<see cref="DiskSelfTest"/>). Ignored unless the disk is a
@@ -43,7 +43,10 @@ public sealed record LogOptions
     /// </summary>
     public int CacheBytes { get; init; } = 16 << 20;
 
-    /// <summary>The largest payload that an entry may have, in bytes: an eighth of the cache, or a quarter of a segment if that is less.</summary>
+    /// <summary>
+    /// The largest payload that an entry may have, in bytes: an eighth of the cache, or a quarter of a segment if that
+    /// is less.
+    /// </summary>
     public int MaxPayloadBytes => (int)Math.Min(CacheBytes / 8, SegmentBytes / 4);
 
     internal int BlockBytes => CacheBytes / 4;
@@ -53,7 +56,7 @@ public sealed record LogOptions
         if (SegmentBytes is < 64 << 10 or > 1 << 30 || SegmentBytes % SegmentHeader.Size != 0)
         {
             throw new ArgumentException(
-                $"A segment has 64 KiB to 1 GiB, in steps of 4 KiB; {SegmentBytes} bytes were asked for.",
+                $"The segment size must be a multiple of 4 KiB between 64 KiB and 1 GiB, but was {SegmentBytes} bytes.",
                 paramName: null
             );
         }
@@ -61,7 +64,7 @@ public sealed record LogOptions
         if (CacheBytes is < 64 << 10 or > 1 << 30)
         {
             throw new ArgumentException(
-                $"The cache has 64 KiB to 1 GiB; {CacheBytes} bytes were asked for.",
+                $"The log cache size must be between 64 KiB and 1 GiB, but was {CacheBytes} bytes.",
                 paramName: null
             );
         }

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Storage;
 
-/// <summary>Prevents compaction of part of a group's log until it is disposed.</summary>
+/// <summary>Prevents compaction of part of a group's log until the pin is disposed.</summary>
 public sealed class LogPin : IDisposable
 {
     private readonly WriteAheadLog _log;

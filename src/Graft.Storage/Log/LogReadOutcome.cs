@@ -12,8 +12,8 @@ public enum LogReadOutcome
     NotInLog,
 
     /// <summary>
-    /// The next entry is unreadable or corrupt; the entries before it are in the buffer. A leader steps down, and the
-    /// node must be restarted so that recovery can determine what it has lost.
+    /// The next entry is unreadable or corrupt; the preceding entries are in the buffer. A leader steps down, and the
+    /// node must be restarted so that recovery can determine which entries were lost.
     /// </summary>
     Damaged,
 }

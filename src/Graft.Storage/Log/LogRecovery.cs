@@ -71,8 +71,9 @@ internal sealed class LogRecovery
             Needed
                 .Where(segment => _files.IsHeaderDamaged(segment.Number))
                 .Select(static segment =>
-                    $"The header of segment {Segment.NameOf(segment.Number)} is damaged; its records are judged by the number "
-                    + "in its name."
+                    $"The header of segment {Segment.NameOf(segment.Number)} is corrupt. "
+                    + "The records are validated against the segment number "
+                    + "in the file name instead."
                 )
         );
         Scan.ReadEnd(Needed.FindAll(segment => end.Contains(segment.Number)));
@@ -93,8 +94,8 @@ internal sealed class LogRecovery
             Scan.ReportLostEnd(newestNoted);
         }
 
-        // Keep segments with unknown contents for inspection. A segment that was merely never completed is not one of
-        // them: it is the newest file, and the identity file doesn't mention it.
+        // Keep segments with unknown contents for inspection. A segment that was merely never completed doesn't count:
+        // such a segment is the newest file, and is not recorded in the identity file.
         Suspicious.AddRange(Unneeded.Where(IsSuspicious).Select(segment => segment.Path));
         Unneeded.RemoveAll(IsSuspicious);
 
@@ -121,8 +122,8 @@ internal sealed class LogRecovery
 
             if (!_files.IsLoaded(number))
             {
-                // Check for bad sectors, because it will become a spare, where they would look like corruption of new
-                // records.
+                // Check for bad sectors. This file will become a spare, and bad sectors there would look like
+                // corruption of new records.
                 _files.Load(number, file);
             }
 

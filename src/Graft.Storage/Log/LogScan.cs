@@ -35,7 +35,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     /// <summary>Whether an unknown number of batches may have followed the last one found.</summary>
     internal bool IsEndUnknown { get; private set; }
 
-    /// <summary>Whether rows are missing and no later batch lists all groups.</summary>
+    /// <summary>
+    /// Whether group rows are missing and no later batch lists all groups, so that entire groups may have been lost.
+    /// </summary>
     internal bool MayLackGroups { get; private set; }
 
     /// <summary>Where the last batch ends in the last segment.</summary>
@@ -50,10 +52,12 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
 
     private string SegmentName => Segment.NameOf(Image.Number);
 
-    /// <summary>Returns the last valid record of a needed segment.</summary>
+    /// <summary>Returns the sequence number of the last valid record of a needed segment.</summary>
     internal ulong LastSequenceOf(ulong segment) => _lastSequences[segment];
 
-    /// <summary>Returns the number of entries in a needed segment, including dead ones.</summary>
+    /// <summary>
+    /// Returns the number of entries in a needed segment, including truncated, compacted and moved ones.
+    /// </summary>
     internal long EntriesIn(ulong segment) => _entries.TryGetValue(segment, out long count) ? count : 0;
 
     private void CountEntry() => _entries[Image.Number] = EntriesIn(Image.Number) + 1;
@@ -68,7 +72,7 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
                 i + 1 < segments.Count ? end.FirstOf(segments[i + 1].Number, segments[i + 1].File) : null;
             if (Image.Number != number)
             {
-                // The search for the log's end has usually just loaded it.
+                // Usually skipped, because the search for the log's end has just loaded this segment.
                 files.Load(number, file);
             }
 
@@ -77,8 +81,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             RecordHeader header = default;
             bool isRead = first >= 0 && Image.TryRead(first, out header);
 
-            // If this segment continues the previous one, nothing before it is missing: the previous segment supplied
-            // that state.
+            // If this segment continues the previous one, no earlier records are missing, because the previous segment
+            // supplied that state.
             bool isBegun =
                 first == SegmentHeader.Size && header.Kind == RecordKind.Segments && (i == 0 || Continues(header));
             if (isRead && (i == 0 || header.Sequence > Sequence))
@@ -93,7 +97,7 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
                 // affected.
                 ReportDamage(
                     Math.Max(header.Batch, limit?.Batch ?? Batch + 1),
-                    $"The first batch of segment {Segment.NameOf(number)} is damaged."
+                    $"The first batch of segment {Segment.NameOf(number)} is corrupt."
                 );
                 _isPartial = true;
             }
@@ -103,8 +107,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             _lastSequences[number] = Sequence;
         }
 
-        // Don't rewrite a batch with unreadable sectors. Writing back the zeros substituted for them would turn
-        // reported corruption into what looks like a harmless torn write on the next start.
+        // Don't rewrite a batch with unreadable sectors. Writing back the zeros substituted for them would make the
+        // corruption look like a harmless torn write on the next start.
         if (segments.Count > 0 && Position > _batchAt && !Image.IsUnreadable(_batchAt, Position))
         {
             LastBatch = (_batchAt, Image.Bytes[(int)_batchAt..(int)Position].ToArray());
@@ -115,7 +119,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     /// <param name="number">The segment number.</param>
     /// <param name="file">The segment file.</param>
     /// <param name="lastSequence">
-    /// Its last valid record according to a newer segment. Ignored if the segment has already been scanned.
+    /// The sequence number of the segment's last valid record, according to a newer segment. Ignored if the segment has
+    /// already been scanned.
     /// </param>
     internal void ReadOlder(ulong number, IDiskFile file, ulong lastSequence)
     {
@@ -138,12 +143,15 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     {
         ReportDamage(
             ulong.MaxValue,
-            $"Segment {Segment.NameOf(segment)} was the newest, and it is missing or can't be read from its start."
+            $"The newest segment, {Segment.NameOf(segment)}, is missing or unreadable from the beginning."
         );
         IsEndUnknown = true;
     }
 
-    /// <summary>Advances the record and batch numbers past any that segments up to this one may have used.</summary>
+    /// <summary>
+    /// Advances the sequence and batch numbers past all that the segments up to <paramref name="lastSegment"/> may have
+    /// used.
+    /// </summary>
     /// <remarks>
     /// Numbers must not be reused, because a needed segment may contain the earlier use. The limit on records per
     /// segment gives an upper bound.
@@ -152,8 +160,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     {
         if (lastSegment < RecordHeader.NumberLimit / Segment.MostRecords)
         {
-            ulong most = lastSegment * Segment.MostRecords;
-            (Sequence, Batch) = (Math.Max(Sequence, most), Math.Max(Batch, most));
+            ulong upperBound = lastSegment * Segment.MostRecords;
+            (Sequence, Batch) = (Math.Max(Sequence, upperBound), Math.Max(Batch, upperBound));
         }
     }
 
@@ -240,13 +248,13 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             }
         }
 
-        // A torn write leaves readable bytes. If the place of the next record is unreadable, a record may have been
-        // there.
+        // A torn write leaves readable bytes. If the position of the next record is unreadable, a record may have been
+        // lost there.
         if (isLast && MayContinueUnread(at))
         {
             ReportDamage(
                 Batch + 1,
-                $"Segment {SegmentName} can't be read at or behind {at}, where the log seems to end."
+                $"Segment {SegmentName} is unreadable at or after byte {at}, where the log appears to end."
             );
             ApplyPending();
             IsEndUnknown = true;
@@ -256,8 +264,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         FinishSegment(limit, isLast);
     }
 
-    // The next batch starts right here, or at the next 4 KiB boundary if it is a mark. After an incomplete batch, any
-    // unreadable range may have held the proof that it was complete.
+    // The next batch starts at this offset, or at the next 4 KiB boundary if that batch is a mark (see
+    // WriteAheadLog.StageMark). After a batch that looks incomplete, any unreadable range may have held the proof that
+    // the batch was completed.
     private bool MayContinueUnread(long at)
     {
         long mark = (at + SegmentHeader.Size - 1) / SegmentHeader.Size * SegmentHeader.Size;
@@ -280,8 +289,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
 
         ReportDamage(
             header.Batch,
-            $"Segment {SegmentName} is damaged at {at}: {next - at} bytes up to {next} can't be read as records; "
-                + $"{header.Sequence - Sequence - 1} are missing."
+            $"Segment {SegmentName} is corrupt at byte {at}: the {next - at} bytes up to byte {next} contain no "
+                + "valid records, and "
+                + $"{header.Sequence - Sequence - 1} records are missing."
         );
         ApplyPending();
         _isPartial = true;
@@ -307,7 +317,7 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         {
             ReportDamage(
                 last.Batch,
-                $"Batch {last.Batch} in segment {SegmentName} has {_pending.Count} records where it counts "
+                $"Batch {last.Batch} in segment {SegmentName} contains {_pending.Count} records, but should contain "
                     + $"{last.Index}."
             );
         }
@@ -327,7 +337,7 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         {
             ReportDamage(
                 bound.Batch - 1,
-                $"Segment {SegmentName} ends early: {bound.Sequence - Sequence - 1} records are missing."
+                $"Segment {SegmentName} ends unexpectedly: {bound.Sequence - Sequence - 1} records are missing."
             );
             ApplyPending();
             (_isPartial, Sequence) = (false, bound.Sequence - 1);
@@ -337,17 +347,18 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             ulong batch = _pending[0].Header.Batch;
             ReportDamage(
                 batch,
-                $"Batch {batch} in segment {SegmentName} has no end, and a later one has landed elsewhere."
+                $"Batch {batch} in segment {SegmentName} has no end record, although a later batch was written."
             );
             ApplyPending();
             IsEndUnknown = true;
         }
         else if (_pending.Count == 0 && isLast && end.HasLaterBatch(Batch + 1))
         {
-            // For example, the disk lost the write. Only the start of a later batch shows that this one existed.
+            // For example, the disk lost the write. Only the start of a later batch shows that the missing batch
+            // existed.
             ReportDamage(
                 Batch + 1,
-                $"Batch {Batch + 1} is missing where segment {SegmentName} seems to end: a later one was begun."
+                $"Batch {Batch + 1} is missing at the end of segment {SegmentName}, although a later batch was started."
             );
             IsEndUnknown = true;
         }
@@ -365,8 +376,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
     private void DropTorn(ulong batch)
     {
         notes.Add(
-            $"The last batch ({batch}) in segment {SegmentName} was cut short by a crash and never acknowledged: "
-                + $"{Math.Max(_pending.Count, 1)} records dropped."
+            $"The last batch ({batch}) in segment {SegmentName} was cut short by a crash (torn write) and was never "
+                + "acknowledged. "
+                + $"Dropped {Math.Max(_pending.Count, 1)} records."
         );
         if (_pending.Count > 0)
         {
@@ -402,8 +414,9 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
         if (!isBodyIntact)
         {
             ReportMissing(
-                $"Segment {SegmentName} is damaged at {at + RecordHeader.Size}: the body of {header} isn't what was "
-                    + "written."
+                $"Segment {SegmentName} is corrupt at byte {at + RecordHeader.Size}: "
+                    + $"the body of record {header} failed "
+                    + "verification."
             );
         }
 
@@ -438,7 +451,8 @@ internal sealed class LogScan(SegmentFiles files, LogEnd end, RecoveredGroups gr
             case RecordKind.End:
                 ReportDamage(
                     header.Batch,
-                    $"What batch {header.Batch} did to its groups is told by the next batch only."
+                    $"The end record of batch {header.Batch} is corrupt, so the state of the affected groups can be "
+                        + "recovered only from the next batch."
                 );
                 break;
             default:

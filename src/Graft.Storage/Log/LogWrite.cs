@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>
-/// The changes that one group wants to make durable in one step. Fill it, submit it to the log, and reuse it after it
-/// completes.
+/// The changes that one group wants to make durable in one step. Fill in an instance and submit it to the log. The
+/// instance can be reused after the write completes.
 /// </summary>
 /// <remarks>
 /// Changes apply in this order: <see cref="Start"/>, <see cref="TruncateAfter"/>, the entries. <see cref="HardState"/>
@@ -41,9 +41,9 @@ public sealed class LogWrite
     public bool ForgetsLoss { get; set; }
 
     /// <summary>
-    /// Records that the group lost entries that it may have acknowledged, when the host detected this and the log could
-    /// not. It is kept in the group's rows until <see cref="ForgetsLoss"/>, so that voting stays restricted after a
-    /// restart.
+    /// Records that the group lost entries that this node may have acknowledged. The host sets this property for a loss
+    /// that the log could not detect. The loss is stored with the group's state until <see cref="ForgetsLoss"/> is set,
+    /// so that voting stays restricted after a restart.
     /// </summary>
     public LostEntries? Lost { get; set; }
 
@@ -124,10 +124,10 @@ public sealed class LogWrite
         (Count, Batch, IsVerified, IsBegun, Staged) = (0, 0, false, false, 0);
     }
 
-    /// <summary>Resets this instance and fills it from a persist request of the core.</summary>
+    /// <summary>Resets this instance and copies in a persist request from the Raft core.</summary>
     /// <param name="group">The core's group.</param>
     /// <param name="order">
-    /// The persist request. Any snapshot that it installs must already be durable under its final name.
+    /// The persist request. Any snapshot to be installed must already be durable under its final name.
     /// </param>
     /// <param name="runs">The terms of the entries to append, from <see cref="Ready.PersistRuns"/>.</param>
     /// <param name="entries">The source of those entries and their payloads.</param>
@@ -142,7 +142,7 @@ public sealed class LogWrite
         TruncateAfter = order.TruncateAfter;
         if (order is { Install: { } installed, ResetLog: true })
         {
-            // A reset leaves nothing to truncate: everything worth keeping is below the new start.
+            // A reset leaves nothing to truncate, because the snapshot replaces the whole log.
             Start = LogStart.Of(installed.Last, installed.MembershipIndex, installed.Membership);
             IsReset = true;
             TruncateAfter = null;
@@ -153,7 +153,10 @@ public sealed class LogWrite
         {
             if (run.First != next || run.Last < run.First)
             {
-                throw new ArgumentException($"{group}: {run} doesn't follow in {order}.", nameof(runs));
+                throw new ArgumentException(
+                    $"{group}: term run {run} is empty or out of sequence in persist request {order}.",
+                    nameof(runs)
+                );
             }
 
             for (; next <= run.Last; next = next.Next)
@@ -162,7 +165,10 @@ public sealed class LogWrite
                 StoredEntry entry = entries.Find(group, id);
                 if (entry.Id != id)
                 {
-                    throw new ArgumentException($"{group}: {entry.Id} was given for {id}.", nameof(entries));
+                    throw new ArgumentException(
+                        $"{group}: the entry source returned entry {entry.Id} instead of {id}.",
+                        nameof(entries)
+                    );
                 }
 
                 Add(entry);
@@ -172,7 +178,7 @@ public sealed class LogWrite
         if (order.HasEntries ? next != order.Last.Index.Next : runs.Length > 0)
         {
             throw new ArgumentException(
-                $"{group}: the runs end before {next}, and {order} does at {order.Last}.",
+                $"{group}: the term runs end before index {next}, but persist request {order} ends at {order.Last}.",
                 nameof(runs)
             );
         }

@@ -5,7 +5,7 @@ internal enum RecordFlags : byte
 {
     None = 0,
 
-    /// <summary>An entry stored without its payload.</summary>
+    /// <summary>An entry stored without a payload, as on a witness.</summary>
     HeadersOnly = 1,
 
     /// <summary>An existing entry, copied from a segment that is being retired.</summary>
@@ -18,7 +18,8 @@ internal enum RecordFlags : byte
     Clean = 8,
 
     /// <summary>
-    /// On a segment's first record: entire groups may have been lost, and the host has not yet settled which.
+    /// On a segment's first record: entire groups may have been lost, and the host has not yet called
+    /// <see cref="WriteAheadLog.SettleGroups()"/> to resolve which.
     /// </summary>
     LacksGroups = 16,
 }

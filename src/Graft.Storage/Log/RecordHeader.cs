@@ -3,7 +3,10 @@ using Graft.Consensus;
 
 namespace Graft.Storage;
 
-/// <summary>The 64-byte header of every record (docs/internals/storage-format.md, 2.2).</summary>
+/// <summary>
+/// The 64-byte header of every record (docs/internals/storage-format.md, 2.2). The validation rules R1 to R6 are in
+/// section 3.
+/// </summary>
 internal struct RecordHeader
 {
     internal const int Size = 64;
@@ -28,8 +31,8 @@ internal struct RecordHeader
 
     /// <summary>Whether the kind is known and the numbers are in range (R2).</summary>
     /// <remarks>
-    /// A valid check shows who wrote the bytes, not that they make sense. Numbers that pass can be incremented or
-    /// decremented without overflow.
+    /// A valid header checksum shows that this log wrote the bytes, not that the values make sense. Numbers that pass
+    /// this test can be incremented or decremented without overflow.
     /// </remarks>
     internal readonly bool IsInRange =>
         Kind is >= RecordKind.Command and <= RecordKind.Runs
@@ -45,20 +48,25 @@ internal struct RecordHeader
 
     internal static long ExtentOf(long bodyLength) => Size + ((bodyLength + 7) & ~7L);
 
-    /// <summary>Whether the check and tag are correct (R1), and the record belongs to this segment (R3).</summary>
+    /// <summary>
+    /// Whether the header checksum and salt tag are correct (R1), and the record belongs to this segment (R3).
+    /// </summary>
     internal static bool IsValid(ReadOnlySpan<byte> bytes, uint segment, ulong salt) =>
         (BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]) == segment || Planted.RecycledTailAccepted)
         && (IsOf(bytes, salt) || (Planted.SaltNotChecked && IsOf(bytes, salt: 0)));
 
-    /// <summary>Returns the expected check of a header in a directory with this salt.</summary>
+    /// <summary>Returns the expected checksum of a header in a directory with this salt.</summary>
     /// <remarks>
-    /// A CRC is affine, so seeding it with the salt and XORing the salt afterwards both change the check of 60 bytes by
-    /// a constant. XOR is thus equally strong, costs nothing, and lets a tool derive the salt from a known record.
+    /// A CRC is affine, so using the salt as the seed and XORing the salt afterwards both change the checksum of 60
+    /// bytes by a constant. XOR is thus equally strong, costs nothing, and lets a tool derive the salt from a known
+    /// record.
     /// </remarks>
     internal static uint CheckOf(ReadOnlySpan<byte> bytes, ulong salt) =>
         Crc32C.Of(bytes[4..Size]) ^ (uint)(salt & uint.MaxValue);
 
-    /// <summary>Returns bits 32 to 47 of the salt, which records store in addition to the check.</summary>
+    /// <summary>
+    /// Returns the salt tag: bits 32 to 47 of the salt, which records store in addition to the header checksum.
+    /// </summary>
     internal static ushort TagOf(ulong salt) => (ushort)((salt >> 32) & ushort.MaxValue);
 
     /// <summary>
@@ -109,5 +117,6 @@ internal struct RecordHeader
     }
 
     public override readonly string ToString() =>
-        $"#{Sequence} batch {Batch} {Kind}{(Flags == RecordFlags.None ? "" : $" ({Flags})")} g{Group} {Index}@t{Term} {Length} B";
+        $"#{Sequence} batch {Batch} {Kind}{(Flags == RecordFlags.None ? "" : $" ({Flags})")} g{Group} "
+        + $"{Index}@t{Term} {Length} B";
 }

@@ -6,10 +6,10 @@ namespace Graft.Storage;
 /// <summary>The state of one group, as recovered from the log.</summary>
 /// <param name="Id">The group.</param>
 /// <param name="HardState">The term, vote and commit index.</param>
-/// <param name="Start">The start of its log.</param>
-/// <param name="Log">The terms of its entries.</param>
-/// <param name="Memberships">The encoded configurations in its log, in index order.</param>
-/// <param name="Lost">Set if it lost entries that may have been acknowledged.</param>
+/// <param name="Start">The start of the group's log.</param>
+/// <param name="Log">The terms of the group's entries.</param>
+/// <param name="Memberships">The encoded configurations in the group's log, in index order.</param>
+/// <param name="Lost">Set if the group lost entries that may have been acknowledged.</param>
 public sealed record RecoveredGroup(
     GroupId Id,
     HardState HardState,

@@ -36,7 +36,7 @@ internal sealed class RecoveredGroups(Func<GroupId, GroupLog> logOf, Action<Grou
         return found;
     }
 
-    /// <summary>Notes that records of any group are missing from batches up to the given one.</summary>
+    /// <summary>Marks all groups as suspect, because records are missing from batches up to the given one.</summary>
     internal void OnDamage(ulong lastBatch)
     {
         _damagedThrough = Math.Max(_damagedThrough, lastBatch);
@@ -46,7 +46,9 @@ internal sealed class RecoveredGroups(Func<GroupId, GroupLog> logOf, Action<Grou
         }
     }
 
-    /// <summary>Applies the rows of an end record, which give the state of the batch's groups after it.</summary>
+    /// <summary>
+    /// Applies the rows of an end record, which give each listed group's state at the end of the batch.
+    /// </summary>
     internal void ApplyRows(ReadOnlySpan<byte> rows)
     {
         for (int i = 0; i + GroupRow.Size <= rows.Length; i += GroupRow.Size)

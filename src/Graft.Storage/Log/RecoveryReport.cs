@@ -17,7 +17,8 @@ public sealed record RecoveryReport
     public bool WasClean { get; init; }
 
     /// <summary>
-    /// Whether data that may have been acknowledged is missing. Each group reports separately whether it is affected.
+    /// Whether data that may have been acknowledged is missing. See <see cref="RecoveredGroup.Lost"/> for the affected
+    /// groups.
     /// </summary>
     public bool IsDamaged { get; init; }
 

@@ -72,7 +72,7 @@ internal sealed class SegmentFiles(IDisk disk, string directory, LogOptions opti
         {
             isRead = file.TryReadFully(block, 0);
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             isRead = false;
         }
@@ -86,16 +86,17 @@ internal sealed class SegmentFiles(IDisk disk, string directory, LogOptions opti
         if (header.Version > SegmentHeader.CurrentVersion)
         {
             throw new StorageRefusedException(
-                $"Segment {name} was written in format {header.Version}; this program knows formats up to "
-                    + $"{SegmentHeader.CurrentVersion}. Start it with a newer program."
+                $"Segment {name} uses format version {header.Version}, but this version of Graft supports only "
+                    + "versions up to "
+                    + $"{SegmentHeader.CurrentVersion}. Upgrade Graft on this node."
             );
         }
 
         if (header.Cluster != options.Cluster || header.Node != options.Node)
         {
             throw new StorageRefusedException(
-                $"Segment {name} belongs to node {header.Node} of cluster {header.Cluster}; this is node "
-                    + $"{options.Node} of cluster {options.Cluster}. Check the directory that was given."
+                $"Segment {name} belongs to node {header.Node} of cluster {header.Cluster}, but this is node "
+                    + $"{options.Node} of cluster {options.Cluster}. Check the data directory path."
             );
         }
     }

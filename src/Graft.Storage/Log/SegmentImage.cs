@@ -53,7 +53,7 @@ internal sealed class SegmentImage(ulong salt)
                 return false;
             }
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             return false;
         }
@@ -62,7 +62,9 @@ internal sealed class SegmentImage(ulong salt)
         return true;
     }
 
-    /// <summary>Reads the header at an offset, if a record that satisfies R1, R2 and R3 starts there.</summary>
+    /// <summary>
+    /// Reads the header at an offset, if a valid record starts there (R1 to R3 in docs/internals/storage-format.md).
+    /// </summary>
     internal bool TryRead(long at, out RecordHeader header)
     {
         header = default;
@@ -150,7 +152,12 @@ internal sealed class SegmentImage(ulong salt)
         {
             if (!file.TryReadFully(_bytes.AsSpan(from, count), from))
             {
-                throw new DiskException(DiskError.Failed, "read", Path, "the file is shorter than it was a moment ago");
+                throw new DiskException(
+                    DiskError.Failed,
+                    "read",
+                    Path,
+                    "unexpected end of file; the file was truncated during the read"
+                );
             }
         }
         catch (DiskException failure) when (failure.Error == DiskError.Failed && count > SmallestRead)

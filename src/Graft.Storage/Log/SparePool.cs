@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Graft.Storage;
 
 /// <summary>
-/// A pool of preallocated segment files. Each has been fully written once, so an fsync needs no block allocation.
+/// A pool of spares, which are preallocated segment files. Each spare has been fully written once, so an fsync needs no
+/// block allocation.
 /// </summary>
 internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
 {
@@ -31,8 +32,12 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     /// <summary>Whether the last attempt to create a spare failed for lack of space.</summary>
     internal bool IsFull { get; private set; }
 
-    /// <summary>Adopts a spare left by an earlier process, or deletes it if it is incomplete or unreadable.</summary>
-    /// <returns>Its former segment number, which its old records may contain, or 0 if it had none.</returns>
+    /// <summary>
+    /// Adopts a spare left by an earlier process. An incomplete or unreadable spare is deleted instead.
+    /// </summary>
+    /// <returns>
+    /// The spare's former segment number, which old records in the file may contain, or 0 if it was never a segment.
+    /// </returns>
     internal ulong Adopt(string name)
     {
         string path = $"{directory}/{name}";
@@ -51,18 +56,18 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
         }
 
         using IDiskFile file = disk.Open(path, DiskAccess.Read);
-        if (file.Length == segmentBytes && TryReadNumber(file, out ulong had))
+        if (file.Length == segmentBytes && TryReadNumber(file, out ulong formerNumber))
         {
             _ready.Enqueue(path);
-            return had;
+            return formerNumber;
         }
 
         disk.Delete(path);
         return 0;
     }
 
-    // Returns false if the header is unreadable. Such a file must not become a segment, where that would count as
-    // corruption.
+    // Returns false if the header is unreadable. Such a file must not become a segment, where an unreadable header
+    // would count as corruption.
     private static bool TryReadNumber(IDiskFile file, out ulong number)
     {
         number = 0;
@@ -80,7 +85,7 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
 
             return true;
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             return false;
         }
@@ -103,7 +108,7 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
             IsFull = false;
             return true;
         }
-        catch (DiskException full) when (full.Error == DiskError.NoSpace)
+        catch (DiskException exception) when (exception.Error == DiskError.NoSpace)
         {
             if (Planted.NoSpaceSwallowed && _growing is { } growing)
             {
@@ -141,8 +146,8 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     {
         if (_isRenamed)
         {
-            // Make the earlier rename durable first. If the file's old name survived a crash along with its new one,
-            // two segments would share one file.
+            // Make the earlier rename durable first. If both the old and the new name survived a crash, two segments
+            // would share one file.
             disk.FlushDirectory(directory);
             _isRenamed = false;
         }
@@ -172,8 +177,8 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     }
 
     /// <summary>
-    /// Turns a retired segment into a spare. Deletes it instead if there are enough spares, or it has the wrong size or
-    /// bad sectors.
+    /// Turns a retired segment into a spare. Deletes the file instead if there are enough spares, or if the file has
+    /// the wrong size or bad sectors.
     /// </summary>
     internal void Recycle(string path, bool hasBadSectors)
     {

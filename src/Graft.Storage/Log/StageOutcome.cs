@@ -7,13 +7,13 @@ public enum StageOutcome
     Staged,
 
     /// <summary>
-    /// The batch is full. Write and flush it, then stage the same write again to continue where it stopped.
+    /// The batch is full. Write and flush the batch, then stage the same write again to continue where staging stopped.
     /// </summary>
     BatchFull,
 
     /// <summary>
-    /// There is no space for another segment, and the reserve is only for votes, terms and configurations. At most a
-    /// prefix of the write's entries was staged. Stage it again once space has been freed.
+    /// The disk has no space for another segment, and the reserved space is only for votes, terms and configurations.
+    /// At most a prefix of the write's entries was staged. Stage the write again once space has been freed.
     /// </summary>
     NoSpace,
 }

@@ -1,8 +1,8 @@
 namespace Graft.Storage;
 
 /// <summary>
-/// A buffer for part of the log's tail. Batches are encoded in it and written from it, and it then serves as a read
-/// cache.
+/// A buffer for part of the log's tail. Batches are encoded in the buffer and written to disk from there. Afterwards,
+/// the buffer serves as a read cache.
 /// </summary>
 internal sealed class TailBlock(int size)
 {

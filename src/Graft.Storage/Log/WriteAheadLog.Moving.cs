@@ -11,9 +11,10 @@ public sealed partial class WriteAheadLog
     /// <summary>Copies live entries of a segment to the end of the log, and makes them durable.</summary>
     /// <param name="segment">The segment to retire.</param>
     /// <param name="isWhole">
-    /// Whether to copy all of them now. Otherwise at most one batch is copied, because other writes wait for it.
+    /// Whether to copy all live entries now. Otherwise at most one batch is copied, because the copy delays other
+    /// writes.
     /// </param>
-    /// <returns>False if there is no space. Entries already copied stay moved, and the rest stay in place.</returns>
+    /// <returns>False if the disk is full. Entries already copied stay moved, and the rest stay in place.</returns>
     private bool TryMove(Segment segment, bool isWhole)
     {
         _moving.Clear();
@@ -56,7 +57,8 @@ public sealed partial class WriteAheadLog
 
         WriteAndFlush();
 
-        // If the batch was already full when the segment became empty, it has no retire record yet, so repeat.
+        // If the batch was already full when the segment became empty, the segment's retire record hasn't been written
+        // yet, so repeat.
         return segment.RetiredBy > 0 || TryMove(segment, isWhole);
     }
 
@@ -70,7 +72,7 @@ public sealed partial class WriteAheadLog
                 DiskError.Failed,
                 "read",
                 from.Path,
-                $"entry {index} of {group.Id} was there when the log was opened and isn't now"
+                $"entry {index} of {group.Id} was readable when the log was opened, but is now missing or corrupt"
             );
         }
 
@@ -78,11 +80,11 @@ public sealed partial class WriteAheadLog
         {
             StoredEntry entry = _moving.Entries[0];
             long extent = RecordHeader.ExtentOf(entry.Payload.Length);
-            StageOutcome room =
+            StageOutcome outcome =
                 isWhole || HasReserveToMove(from, extent)
                     ? EnsureSpace(extent, isEssential: true)
                     : StageOutcome.NoSpace;
-            if (room == StageOutcome.Staged)
+            if (outcome == StageOutcome.Staged)
             {
                 Touch(group);
                 long at = StageEntry(group.Id, entry, RecordFlags.Moved);
@@ -91,7 +93,7 @@ public sealed partial class WriteAheadLog
                 _active.AddEntry(extent);
             }
 
-            return room;
+            return outcome;
         }
     }
 

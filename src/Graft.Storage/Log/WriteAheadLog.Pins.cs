@@ -3,11 +3,12 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>
-/// <content>Pins retain the entries that follow a snapshot while it is being sent to a follower.</content>
+/// <content>Pins retain the entries that follow a snapshot while the snapshot is being sent to a follower.</content>
 /// </summary>
 public sealed partial class WriteAheadLog
 {
-    // Separate from the log's main lock, which is held while a segment is started and would block a group's turn.
+    // Separate from the log's main lock, which is held during the disk I/O that starts a segment and would stall a
+    // group's actor.
     private readonly Lock _pinGate = new();
     private readonly List<LogPin> _pins = [];
 

@@ -48,8 +48,8 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Returns the last entry of a group's log, durable or not; its start if it is empty, or zero if the group doesn't
-    /// exist. Thread-safe.
+    /// Returns the last entry of a group's log, durable or not. Returns the log's start if the log is empty, or zero if
+    /// the group doesn't exist. Thread-safe.
     /// </summary>
     public EntryId LastOf(GroupId group)
     {
@@ -191,7 +191,7 @@ public sealed partial class WriteAheadLog
             found = Add(header, body, into);
             return true;
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             segment.HasBadSectors = true;
             return false;
@@ -248,7 +248,7 @@ public sealed partial class WriteAheadLog
         {
             return segment.File.TryReadFully(into.Window.AsSpan(0, count), offset);
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             return false;
         }

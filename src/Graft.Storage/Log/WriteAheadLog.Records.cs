@@ -3,7 +3,7 @@ using Graft.Consensus;
 
 namespace Graft.Storage;
 
-/// <summary><content>Encodes the records of a batch into its block.</content></summary>
+/// <summary><content>Encodes the records of a batch into the current <see cref="TailBlock"/>.</content></summary>
 public sealed partial class WriteAheadLog
 {
     private void StageEnd(RecordFlags flags)

@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>
-/// <content>Recovery: reads the log, decides what is valid, and makes its end safe to append to.</content>
+/// <content>Recovery: reads the log, determines which records are valid, and makes the log safe to append to.</content>
 /// </summary>
 public sealed partial class WriteAheadLog
 {
@@ -13,16 +13,16 @@ public sealed partial class WriteAheadLog
     // Set until the log's tail has been rewritten. No writes are accepted before that.
     private (Segment? Tail, List<GroupLog> Lost)? _pendingTail;
 
-    // Reported on every start until the host settles it, because the process that first got the report may have
-    // crashed.
+    // Whether entire groups may have been lost. Reported on every start until the host calls SettleGroups, because the
+    // process that first got the report may have crashed.
     private bool _lacksGroups;
 
-    // The groups that the host passed when settling. The next segment records the missing ones as lost.
+    // The groups that the host passed to SettleGroups. The next segment records the missing ones as lost.
     private GroupId[]? _missing;
 
     /// <summary>
     /// Acknowledges <see cref="RecoveryReport.MayLackGroups"/>: the host knows that no group is missing, other than
-    /// those it has marked as lost itself.
+    /// those that the host has already marked as lost.
     /// </summary>
     /// <remarks>
     /// Equivalent to <see cref="SettleGroups(IReadOnlyCollection{GroupId})"/> with an empty collection.
@@ -68,8 +68,8 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // The flag that groups may be missing is stored at the start of each segment, so only a new segment can clear it.
-    // Start one now, because the next regular roll may be far off.
+    // The flag that groups may be missing is stored at the start of each segment, so only a new segment can clear the
+    // flag. Start a segment now, because the current one may not fill up for a long time.
     private bool TrySettle()
     {
         lock (_gate)
@@ -115,9 +115,9 @@ public sealed partial class WriteAheadLog
         _lastSegment = recovery.HighestNumber;
         if (scan.LastBatch.Bytes.Length > 0 && !Planted.LastBatchNotRewritten)
         {
-            // The last batch may exist only in the page cache, if its fsync failed or the process was killed first.
-            // Rewriting it marks the pages dirty again, so this fsync is reliable. Earlier batches were fsynced before
-            // it was started.
+            // The last batch may exist only in the page cache, if the fsync failed or the process was killed first.
+            // Rewriting the batch marks the pages dirty again, so this fsync is reliable. Earlier batches were fsynced
+            // before the last one was started.
             recovery.Needed[^1].File.Write(scan.LastBatch.Bytes, scan.LastBatch.At);
             recovery.Needed[^1].File.Flush();
         }
@@ -132,9 +132,9 @@ public sealed partial class WriteAheadLog
             MayLackGroups = scan.MayLackGroups,
             BytesScanned = scan.BytesScanned,
         };
-        foreach (GroupId gone in _groups.Keys.Except(Recovery.Groups.Select(group => group.Id)).ToArray())
+        foreach (GroupId removed in _groups.Keys.Except(Recovery.Groups.Select(group => group.Id)).ToArray())
         {
-            _groups.Remove(gone);
+            _groups.Remove(removed);
         }
 
         _lastGroup = null;
@@ -184,15 +184,15 @@ public sealed partial class WriteAheadLog
 
         foreach (string name in names.Where(SparePool.IsSpare))
         {
-            // A start that crashed may have turned a segment without a durable batch into this spare. Its number is
-            // recorded nowhere else.
+            // A start that crashed may have turned a segment without a durable batch into this spare. That segment's
+            // number is recorded nowhere else, and must not be reused.
             _lastSegment = Math.Max(_lastSegment, _spares.Adopt(name));
         }
 
         if (recovery.IsProvenBehindEnd && recovery.HighestNumber > _identity!.NewestSegment)
         {
-            // The segment that proves the corruption is about to become a spare. Record its number, or a crash before
-            // the loss is logged would leave an end that looks intact.
+            // The segment that proves the corruption is about to become a spare. Record the segment's number, or a
+            // crash before the loss is logged would make the log's end look intact.
             _identity.RecordNewestSegment(recovery.HighestNumber);
         }
 
@@ -225,11 +225,11 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // After an unclean shutdown, the log's tail may exist only in the page cache. Copy it to another file before
-    // anything depends on it (docs/internals/storage-format.md, section 5).
+    // After an unclean shutdown, the log's tail may exist only in the page cache. Copy the tail to another file before
+    // relying on it (docs/internals/storage-format.md, section 5).
     private bool TryRewriteTail()
     {
-        if (_pendingTail is not { } unbuilt)
+        if (_pendingTail is not { } pending)
         {
             return true;
         }
@@ -244,9 +244,9 @@ public sealed partial class WriteAheadLog
                 }
 
                 // The segment's first batch, which lists the location of every entry, may be larger than a cache block.
-                StageOutcome room = EnsureSpace(unbuilt.Lost.Count * (long)RecordHeader.Size, isEssential: true);
-                Invariant.Check(room == StageOutcome.Staged, room, unbuilt.Lost.Count);
-                foreach (GroupLog group in unbuilt.Lost)
+                StageOutcome outcome = EnsureSpace(pending.Lost.Count * (long)RecordHeader.Size, isEssential: true);
+                Invariant.Check(outcome == StageOutcome.Staged, outcome, pending.Lost.Count);
+                foreach (GroupLog group in pending.Lost)
                 {
                     Touch(group);
                     StageRecord(
@@ -264,7 +264,7 @@ public sealed partial class WriteAheadLog
         }
 
         WriteAndFlush();
-        if (unbuilt.Tail is { IsGone: false } tail && !TryMove(tail, isWhole: true))
+        if (pending.Tail is { IsGone: false } tail && !TryMove(tail, isWhole: true))
         {
             return false;
         }

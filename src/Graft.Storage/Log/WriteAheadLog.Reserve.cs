@@ -6,10 +6,10 @@ namespace Graft.Storage;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Two spare segments are reserved. When the last segment for commands is full, the log continues in the first, and
-/// then in the second. By then most of the first is dead, because each segment starts with the full state of every
-/// group. Its live entries are moved to the second, and it becomes a spare again. So terms and votes never run out of
-/// space.
+/// Two spare segments are reserved. When the last segment for commands is full, the log continues in the first reserve
+/// segment, and then in the second. By then most records in the first are obsolete, because each segment starts with
+/// the full state of every group. The remaining live entries are moved to the second segment, and the first becomes a
+/// spare again. So terms and votes never run out of space.
 /// </para>
 /// <para>This works only if the moved entries fit, so entries may fill only part of a reserve segment.</para>
 /// </remarks>
@@ -35,8 +35,8 @@ public sealed partial class WriteAheadLog
     public bool IsOnReserve => _spares is { IsFull: true, Count: < ReserveSpares };
 
     /// <summary>
-    /// Whether the last reserve segment is in use. If so, call <see cref="Maintain"/> after each batch so that it frees
-    /// the previous one. Writer thread only.
+    /// Whether the last reserve segment is in use. If so, call <see cref="Maintain"/> after each batch to free the
+    /// previous segment. Writer thread only.
     /// </summary>
     public bool IsOnLastReserve => _spares is { IsFull: true, Count: 0 };
 

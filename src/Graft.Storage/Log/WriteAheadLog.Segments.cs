@@ -9,10 +9,10 @@ public sealed partial class WriteAheadLog
     // A segment number and the segment's last sequence number.
     internal const int NamedSegmentSize = 2 * sizeof(ulong);
 
-    // Enough for a log of steady length, and little compared with the spares.
+    // Enough for a log of steady length, and a small amount of disk space compared with the spares.
     private const int OldSegmentsAlwaysKept = 2;
 
-    // A segment's description of older segments may take up to a quarter of it before groups are asked to compact. A
+    // The description of older segments may take up to a quarter of a new segment before groups are asked to compact. A
     // large entry (an eighth of the cache) takes another quarter, and the rest absorbs writes until the compactions
     // happen.
     private const int CrowdedPart = 4;
@@ -42,8 +42,8 @@ public sealed partial class WriteAheadLog
     /// </summary>
     public bool IsTooLong(GroupId id)
     {
-        // This runs in a group's turn, which must never wait for the disk, and the lock is held while a segment is
-        // started. If the lock is busy, the group checks again after its next snapshot.
+        // This method runs on a group's actor, which must never wait for the disk, and the lock is held while a segment
+        // is started. If the lock is busy, the group checks again after the next snapshot.
         if (!Volatile.Read(ref _isCrowded) || !_gate.TryEnter())
         {
             return false;
@@ -61,8 +61,8 @@ public sealed partial class WriteAheadLog
 
     /// <summary>
     /// Performs one small step of background work: zeroes part of the next spare, or moves one batch of live entries
-    /// out of an old segment. Call it when there is nothing to write, and occasionally under constant load. Not calling
-    /// it only slows the next segment roll and wastes disk space.
+    /// out of an old segment. Call this method when there is nothing to write, and occasionally under constant load.
+    /// Skipping the call only slows the next segment roll and wastes disk space.
     /// </summary>
     /// <returns>Whether more work remains.</returns>
     /// <exception cref="StorageFailedException">The log has failed permanently.</exception>
@@ -125,7 +125,7 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Whether <see cref="Maintain"/> needs to move entries or start a segment, which it can't do while anything is
+    /// Whether <see cref="Maintain"/> needs to move entries or start a segment. Neither is possible while anything is
     /// staged. A caller that always stages the next batch before the last is durable must pause occasionally, or the
     /// log grows without bound. Writer thread only.
     /// </summary>
@@ -133,13 +133,14 @@ public sealed partial class WriteAheadLog
 
     private bool TryTidy() => !HasStaged && FindUntidy() is { } segment && TryMove(segment, isWhole: false);
 
-    // Moving costs as much as appending, and most segments empty without it. So wait until the old segments together
-    // are mostly dead, which still bounds the disk usage.
+    // Moving entries costs as much as appending them, and most segments become empty through compaction alone. So wait
+    // until most entries in the old segments are obsolete, which still bounds the disk usage.
     private Segment? FindUntidy()
     {
         if (_spares.IsFull)
         {
-            // Retire empty segments now. Normally the next batch does, but on a full disk there may never be one.
+            // Retire empty segments now. Normally the next batch retires them, but on a full disk there may never be
+            // another batch.
             Segment? free = FindOld(static segment => segment.LiveEntries == 0)
                 ?? (IsOnLastReserve ? FindOld(CanBeMoved) : null);
             if (free is not null)
@@ -188,7 +189,8 @@ public sealed partial class WriteAheadLog
 
     private static bool HasLittleLeft(long live, long entries) => live * 4 < entries;
 
-    // An upper bound: it allows an extra run for every term that ends inside a segment.
+    // The size of the records that begin a segment. This upper bound allows an extra run for every term that ends
+    // inside a segment.
     private long ExtentOfBeginning()
     {
         long extent = RecordHeader.ExtentOf(_segments.Count * (long)NamedSegmentSize);
@@ -244,7 +246,8 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Lists the segment of each live entry. Any other entry in an older segment is dead, however valid it looks.
+    // Lists the segment of each live entry. Any other entry in an older segment is obsolete, even if the record is
+    // valid.
     private void StageRuns(GroupLog group)
     {
         Span<byte> body = _block!.At(_block.Used + RecordHeader.Size);
@@ -271,7 +274,8 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // A retire record follows the truncation, compaction or move that emptied the segment, or shares its batch.
+    // A retire record is written in the same batch as the truncation, compaction or move that emptied the segment, or
+    // in a later one.
     private void StageRetirements()
     {
         foreach (Segment segment in _retirable)
@@ -284,8 +288,8 @@ public sealed partial class WriteAheadLog
         _retirable.Clear();
     }
 
-    // A segment may be overwritten only once its retirement is durable. Before that, a crash would make it needed
-    // again.
+    // A segment may be overwritten only once the retire record is durable. Before that, recovery after a crash would
+    // still need the segment.
     private void Recycle()
     {
         while (TryForgetRetired() is { } segment)

@@ -7,8 +7,8 @@ public sealed partial class WriteAheadLog
 {
     private readonly TailBlock[] _blocks;
 
-    // _touchedBefore may contain groups whose row is no longer due, because skipping them is cheaper than removing
-    // them.
+    // The groups modified by the current and the previous batch. _touchedBefore may contain groups whose row no longer
+    // needs repeating, because skipping them is cheaper than removing them.
     private List<GroupLog> _touched = [];
     private List<GroupLog> _touchedBefore = [];
     private int _rowsDue;
@@ -22,7 +22,7 @@ public sealed partial class WriteAheadLog
     private bool _isOpen;
     private bool _hasAllRows;
 
-    // The last batch closed by Write. Until it is durable, the next batch may be staged but not written.
+    // The last batch closed by Write. Until that batch is durable, the next batch may be staged but not written.
     private ulong _writtenBatch;
     private bool _isInFlight;
 
@@ -42,14 +42,16 @@ public sealed partial class WriteAheadLog
 
     private int RowCount => _hasAllRows ? _groups.Count : _touched.Count + _rowsDue;
 
-    /// <summary>Adds a write to the current batch. It is visible to readers immediately, but not yet durable.</summary>
+    /// <summary>
+    /// Adds a write to the current batch. The write is visible to readers immediately, but not yet durable.
+    /// </summary>
     /// <remarks>
     /// Between <see cref="Write"/> and the return of <see cref="Flush"/>, writes go into the next batch, and one that
     /// needs a new segment gets <see cref="StageOutcome.BatchFull"/>. Only during that interval may this method be
     /// called from a thread other than the writer's.
     /// </remarks>
     /// <param name="write">
-    /// The write. The log owns it until a <see cref="FlushToken"/> covers it or it is rejected.
+    /// The write. The log owns this object until the write is rejected or covered by a <see cref="FlushToken"/>.
     /// </param>
     /// <exception cref="ArgumentException">
     /// An entry is out of sequence, is too large, or doesn't match its checksum. Nothing was staged.
@@ -115,7 +117,7 @@ public sealed partial class WriteAheadLog
     /// <summary>Fsyncs the written batch, making all its writes durable.</summary>
     /// <returns>The proof of durability.</returns>
     /// <exception cref="StorageFailedException">
-    /// It is unknown whether the batch is durable. The log has failed permanently.
+    /// The batch may or may not be durable. The log has failed permanently.
     /// </exception>
     /// <exception cref="InvariantViolationException">Nothing has been written since the last flush.</exception>
     public FlushToken Flush()
@@ -213,7 +215,8 @@ public sealed partial class WriteAheadLog
             if (after < (write.Start?.At.Index ?? compacted))
             {
                 throw new ArgumentException(
-                    $"{write.Group} can't be truncated after {after}: it is compacted up to {write.Start?.At.Index ?? compacted}.",
+                    $"Can't truncate the log of {write.Group} after index {after}, because the log is compacted up "
+                        + $"to index {write.Start?.At.Index ?? compacted}.",
                     nameof(write)
                 );
             }
@@ -223,13 +226,17 @@ public sealed partial class WriteAheadLog
         {
             if (entry.Id.Index != last.Next)
             {
-                throw new ArgumentException($"{write.Group} ends at {last}; {entry} doesn't follow.", nameof(write));
+                throw new ArgumentException(
+                    $"Entries must be consecutive, but the log of {write.Group} ends at index {last} and the next "
+                        + $"entry is {entry}.",
+                    nameof(write)
+                );
             }
 
             if (entry.Payload.Length > _options.MaxPayloadBytes)
             {
                 throw new ArgumentException(
-                    $"{entry} is larger than {_options.MaxPayloadBytes} bytes, the most that an entry of this log may have.",
+                    $"Entry {entry} exceeds this log's maximum payload size of {_options.MaxPayloadBytes} bytes.",
                     nameof(write)
                 );
             }
@@ -237,7 +244,8 @@ public sealed partial class WriteAheadLog
             if (!write.IsVerified && !entry.IsIntact)
             {
                 throw new ArgumentException(
-                    $"{entry} isn't what it was when it was born: its checksum is {entry.Checksum:x8}.",
+                    $"Entry {entry} doesn't match its checksum {entry.Checksum:x8}. "
+                        + "The entry was modified or corrupted after creation.",
                     nameof(write)
                 );
             }
@@ -278,7 +286,8 @@ public sealed partial class WriteAheadLog
             if (!FitsSegment(extent))
             {
                 throw new StorageRefusedException(
-                    $"What {_groups.Count} groups need at the start of a segment leaves no room for {extent} bytes in one of {_options.SegmentBytes}. Choose larger segments."
+                    $"The segment size is too small: after the metadata of {_groups.Count} groups, {extent} more "
+                        + $"bytes don't fit in a segment of {_options.SegmentBytes} bytes. Increase the segment size."
                 );
             }
 
@@ -398,7 +407,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Marks the group's entries in (after, through] as dead.
+    // Subtracts the group's entries in (after, through] from the segments' counts of live entries.
     private void Release(GroupLog group, LogIndex after, LogIndex through)
     {
         foreach (IntervalMap.Run run in group.Index.Segments)
@@ -474,7 +483,8 @@ public sealed partial class WriteAheadLog
                 return false;
             }
 
-            // Put the mark in its own disk block if possible, so that it survives corruption of the last batch.
+            // Put the mark in a separate disk block if possible, so that corruption of the last batch doesn't destroy
+            // the mark too.
             long aligned = (_position + SegmentHeader.Size - 1) / SegmentHeader.Size * SegmentHeader.Size;
             if (aligned + EndExtent() <= _active.Size)
             {
@@ -532,11 +542,11 @@ public sealed partial class WriteAheadLog
     }
 
     // Batches never span blocks, so leave the rest of this one empty and reuse the oldest cache block.
-    private void TakeBlock(long least)
+    private void TakeBlock(long minimumSize)
     {
-        if (_blocks[_nextBlock].Size < least)
+        if (_blocks[_nextBlock].Size < minimumSize)
         {
-            _blocks[_nextBlock] = new TailBlock((int)least);
+            _blocks[_nextBlock] = new TailBlock((int)minimumSize);
         }
 
         _block = _blocks[_nextBlock];

@@ -1,6 +1,6 @@
 namespace Graft.Storage;
 
-/// <summary><content>Staging from a group's turn, which must never wait for the disk.</content></summary>
+/// <summary><content>Staging on a group's actor, which must never wait for the disk.</content></summary>
 public sealed partial class WriteAheadLog
 {
     private bool _staysInSegment;
@@ -9,7 +9,7 @@ public sealed partial class WriteAheadLog
     /// Like <see cref="Stage"/>, but without disk I/O. A write that needs a new segment gets
     /// <see cref="StageOutcome.BatchFull"/>.
     /// </summary>
-    /// <param name="write">The write. The log owns it once it is staged.</param>
+    /// <param name="write">The write. The log owns this object after staging.</param>
     internal StageOutcome StageInMemory(LogWrite write)
     {
         ThrowIfFailed();

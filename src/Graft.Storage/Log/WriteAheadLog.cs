@@ -70,7 +70,7 @@ public sealed partial class WriteAheadLog : IDisposable
 
     /// <summary>
     /// The last batch found when the log was opened. No earlier start on this directory made a later batch durable,
-    /// unless the disk lost it.
+    /// unless the disk lost that batch.
     /// </summary>
     public ulong FoundBatch { get; private set; }
 
@@ -86,7 +86,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <exception cref="ArgumentException">A size is out of range. Nothing was changed.</exception>
     /// <exception cref="StorageRefusedException">
     /// The directory belongs to another node or cluster, has a newer format, has a corrupt identity, or is in use;
-    /// nothing was changed. Or the requested segment size is too small for its contents; nothing was lost.
+    /// nothing was changed. Or the requested segment size is too small for the log's contents; nothing was lost.
     /// </exception>
     /// <exception cref="StorageFailedException">The disk failed. The attempt lost no acknowledged data.</exception>
     public static WriteAheadLog Open(IDisk disk, LogOptions options)
@@ -98,9 +98,9 @@ public sealed partial class WriteAheadLog : IDisposable
         WriteAheadLog? log = null;
         try
         {
-            if (options.TestsDisk && disk is FileDisk file && DiskSelfTest.Run(file).Failure is { } distrust)
+            if (options.TestsDisk && disk is FileDisk file && DiskSelfTest.Run(file).Failure is { } reason)
             {
-                throw new StorageRefusedException(distrust);
+                throw new StorageRefusedException(reason);
             }
 
             log = new WriteAheadLog(disk, options, held);
@@ -126,7 +126,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// tail.
     /// </summary>
     /// <exception cref="StorageFailedException">
-    /// It is unknown how much of the last batch is durable. The files and the lock are still released.
+    /// Any part of the last batch may or may not be durable. The files and the lock are still released.
     /// </exception>
     public void Close()
     {
@@ -200,7 +200,7 @@ public sealed partial class WriteAheadLog : IDisposable
         return group;
     }
 
-    // Writer only. Caches the last group, because validating and staging a write both look it up.
+    // Writer only. Caches the last group, because validation and staging of a write both look up the same group.
     private GroupLog? Find(GroupId id)
     {
         if (_lastGroup is { } last && last.Id == id)

@@ -27,11 +27,12 @@ internal sealed class GroupComposition
         _runs = [.. _found.Log];
         if (group is null && snapshot is not null)
         {
-            // The log kind is made durable before a snapshot is fetched, so a snapshot without a log means that the log
-            // was lost.
+            // The log kind (full or headers-only) is made durable before a snapshot is fetched, so a snapshot without a
+            // log means that the log was lost.
             _lost = new LostEntries(null);
             notes.Add(
-                $"{id} has a snapshot at {snapshot.Last} and nothing in the log. What it voted and acknowledged is unknown."
+                $"{id} has a snapshot at {snapshot.Last} but no log. This node's vote and the entries that it "
+                    + "acknowledged are unknown."
             );
         }
     }
@@ -70,7 +71,10 @@ internal sealed class GroupComposition
             TermRun run = _runs[i];
             if (run.First != last.Index.Next || run.Last < run.First || run.Term < last.Term || run.Term == Term.Zero)
             {
-                _notes.Add($"The log of {_id} doesn't go on behind {last}: the next entries are {run}.");
+                _notes.Add(
+                    $"The log of {_id} is discontinuous after {last}: the next entries are {run}. "
+                        + "The log is truncated at that point."
+                );
                 Cut(last.Index);
                 return;
             }
@@ -79,8 +83,8 @@ internal sealed class GroupComposition
         }
     }
 
-    // The log kind becomes durable with the first entry after the bootstrap entry, and before any snapshot is fetched
-    // or taken.
+    // The log kind (full or headers-only) becomes durable with the first entry after the bootstrap entry, and before
+    // any snapshot is fetched or taken.
     private void ValidateKind()
     {
         if (_hardState.Log != LogKind.Undecided)
@@ -91,7 +95,8 @@ internal sealed class GroupComposition
         if (_snapshot is { Last.Index.Value: > 1 } stray)
         {
             _notes.Add(
-                $"{_id} doesn't use the snapshot at {stray.Last}: its log doesn't say that it was ever one with entries."
+                $"{_id} ignores the snapshot at {stray.Last}, because the log doesn't record its kind (full or "
+                    + "headers-only)."
             );
             _snapshot = null;
         }
@@ -99,7 +104,8 @@ internal sealed class GroupComposition
         if (Last.Index > new LogIndex(1))
         {
             _notes.Add(
-                $"{_id} has entries up to {Last}, and what says whether they are whole is lost. It begins anew."
+                $"{_id} has entries up to {Last}, but the record of whether they are full or headers-only is lost. "
+                    + "The log is reset."
             );
             ResetTo(null);
             MarkLost();
@@ -111,22 +117,24 @@ internal sealed class GroupComposition
         if (_start != EntryId.Zero && (_snapshot is null || _snapshot.Last.Index < _start.Index))
         {
             _notes.Add(
-                $"The log of {_id} begins behind {_start}, and "
+                $"The log of {_id} starts after {_start}, but "
                     + (
                         _snapshot is null
-                            ? "there is no valid snapshot of what lies before"
+                            ? "no valid snapshot covers the earlier entries"
                             : $"the newest valid snapshot ends at {_snapshot.Last}"
                     )
-                    + $". Entries up to {_found.Last} are lost here, and come from the leader."
+                    + $". Entries up to {_found.Last} are lost here and must be recovered from the leader."
             );
             ResetTo(_snapshot);
             MarkLost();
         }
         else if (_snapshot is { } newest && !Contains(newest.Last))
         {
-            // We crashed between the two steps of an install. The conflicting entries were never committed.
+            // The node crashed between storing a received snapshot and resetting the log. The conflicting entries were
+            // never committed.
             _notes.Add(
-                $"The log of {_id}, {_start} to {Last}, doesn't hold the snapshot's last entry {newest.Last} and is put away for it."
+                $"The log of {_id} ({_start} to {Last}) doesn't contain the snapshot's last entry {newest.Last}, so "
+                    + "the snapshot replaces the log."
             );
             ResetTo(newest);
         }
@@ -136,7 +144,10 @@ internal sealed class GroupComposition
     {
         if (!_isReset && !TryDecodeStart())
         {
-            _notes.Add($"The configuration of {_id} at the start of its log, {_start}, can't be read.");
+            _notes.Add(
+                $"The configuration of {_id} at the start of the log ({_start}) is unreadable. "
+                    + "The snapshot's configuration is used instead."
+            );
             CompactToSnapshot();
         }
 
@@ -157,11 +168,12 @@ internal sealed class GroupComposition
             }
 
             _notes.Add(
-                $"The configuration of {_id} in entry {index} can't be used. {(isRead ? "It has no voters or is out of order." : error)}"
+                $"The configuration of {_id} in entry {index} is invalid. "
+                    + $"{(isRead ? "It has no voters or is out of order." : error)}"
             );
             if (_snapshot is { } snapshot && index <= snapshot.Last.Index)
             {
-                // The snapshot supplies the configuration, so the entries after it can be kept.
+                // The snapshot supplies the configuration, so the entries after the snapshot can be kept.
                 CompactToSnapshot();
                 previous = _start.Index;
                 continue;
@@ -189,8 +201,8 @@ internal sealed class GroupComposition
         return true;
     }
 
-    // An entry never becomes durable before its term. If the stored term is lower, the row with the term and vote was
-    // lost.
+    // A term always becomes durable no later than the entries of that term. If the stored term is lower than the last
+    // entry's, the row with the term and vote was lost.
     private void ValidateTerm()
     {
         Term stored = _hardState.Term;
@@ -201,7 +213,10 @@ internal sealed class GroupComposition
 
         if (stored < Last.Term)
         {
-            _notes.Add($"{_id} stored {_hardState.Term}, below that of its last entry {Last}: its vote is unknown.");
+            _notes.Add(
+                $"The stored term of {_id} ({_hardState.Term}) is lower than the term of the last entry ({Last}), "
+                    + "so this node's vote is unknown."
+            );
             _hardState = _hardState with { Term = Last.Term, VotedFor = null };
             _lost = new LostEntries(null);
         }

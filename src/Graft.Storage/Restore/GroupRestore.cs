@@ -6,9 +6,9 @@ namespace Graft.Storage;
 /// <summary>The initial state of a group's core, combined from its log and snapshots.</summary>
 /// <param name="State">A valid state for the core's constructor.</param>
 /// <param name="First">
-/// A write that makes the disk agree with <paramref name="State"/>, or null if it already does. It must be the group's
-/// first write. The core assumes that <paramref name="State"/> is durable, so start it only after this write is
-/// flushed.
+/// A write that makes the disk agree with <paramref name="State"/>, or null if they already agree. This write must be
+/// the group's first. The core assumes that <paramref name="State"/> is durable, so start the core only after this
+/// write is flushed.
 /// </param>
 /// <param name="Notes">Messages for the operator.</param>
 /// <remarks>
@@ -23,7 +23,7 @@ public sealed record GroupRestore(RestoredState State, LogWrite? First, Immutabl
 {
     /// <summary>Restores a group from its recovered log and the newest valid snapshot in the store.</summary>
     /// <param name="id">The group.</param>
-    /// <param name="group">The group's state in the log, or null if it has none.</param>
+    /// <param name="group">The group's state in the log, or null if the log doesn't contain the group.</param>
     /// <param name="snapshots">
     /// The node's snapshot store. Corrupt snapshots are set aside and reported in the notes.
     /// </param>
@@ -32,7 +32,7 @@ public sealed record GroupRestore(RestoredState State, LogWrite? First, Immutabl
     /// </exception>
     /// <exception cref="StorageFailedException">The snapshot directory could not be fsynced.</exception>
     /// <exception cref="DiskException">
-    /// A snapshot could not be opened. This does not imply that it is corrupt.
+    /// A snapshot could not be opened. The snapshot is not necessarily corrupt.
     /// </exception>
     public static GroupRestore Of(GroupId id, RecoveredGroup? group, SnapshotStore snapshots)
     {
@@ -44,8 +44,10 @@ public sealed record GroupRestore(RestoredState State, LogWrite? First, Immutabl
 
     /// <summary>Restores a group from its recovered log and a verified snapshot.</summary>
     /// <param name="id">The group.</param>
-    /// <param name="group">The group's state in the log, or null if it has none.</param>
-    /// <param name="snapshot">Its newest valid snapshot, which must be durable, or null if there is none.</param>
+    /// <param name="group">The group's state in the log, or null if the log doesn't contain the group.</param>
+    /// <param name="snapshot">
+    /// The group's newest valid snapshot, which must be durable, or null if there is none.
+    /// </param>
     /// <returns>The initial state of the group's core. Nothing on disk is changed.</returns>
     public static GroupRestore Of(GroupId id, RecoveredGroup? group, Snapshot? snapshot) => Of(id, group, snapshot, []);
 

@@ -28,15 +28,15 @@ public sealed class SnapshotException : Exception
 
     internal static SnapshotException Of(string file, SnapshotFault fault)
     {
-        (SnapshotError error, string what) = fault.Validity switch
+        (SnapshotError error, string reason) = fault.Validity switch
         {
-            SnapshotValidity.OtherCluster => (SnapshotError.OtherCluster, "the snapshot is another cluster's"),
+            SnapshotValidity.OtherCluster => (SnapshotError.OtherCluster, "the snapshot belongs to another cluster"),
             SnapshotValidity.UnknownFormat => (
                 SnapshotError.UnknownFormat,
-                "the snapshot has a format unknown to this program"
+                "the snapshot's format is not supported by this version of Graft"
             ),
-            _ => (SnapshotError.Damaged, "the snapshot is damaged"),
+            _ => (SnapshotError.Damaged, "the snapshot is corrupt"),
         };
-        return new SnapshotException(error, file, $"{what}: {fault}.", fault);
+        return new SnapshotException(error, file, $"{reason}: {fault}.", fault);
     }
 }

@@ -2,7 +2,10 @@ using Graft.Consensus;
 
 namespace Graft.Storage;
 
-/// <summary>The values that an intact header must contain (S4). A null value matches anything.</summary>
+/// <summary>
+/// The values that an intact header must contain (S4 in docs/internals/snapshot-format.md). A null value matches
+/// anything.
+/// </summary>
 internal sealed record SnapshotExpectation(
     ClusterId? Cluster,
     GroupId? Group,
@@ -31,7 +34,7 @@ internal sealed record SnapshotExpectation(
 
         if (Last is { } last && last != header.Snapshot.Last)
         {
-            return Damaged(SnapshotFormat.LastOffset, $"a snapshot up to {last}", $"one up to {header.Snapshot.Last}");
+            return Damaged(SnapshotFormat.LastOffset, $"last entry {last}", $"last entry {header.Snapshot.Last}");
         }
 
         if (Announced is null)
@@ -43,8 +46,8 @@ internal sealed record SnapshotExpectation(
         {
             return Damaged(
                 SnapshotFormat.MembershipIndexOffset,
-                $"a configuration of index {Announced.MembershipIndex}",
-                $"one of index {header.Snapshot.MembershipIndex}"
+                $"configuration index {Announced.MembershipIndex}",
+                $"configuration index {header.Snapshot.MembershipIndex}"
             );
         }
 

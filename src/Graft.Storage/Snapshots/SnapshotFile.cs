@@ -3,10 +3,12 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>
-/// A temporary snapshot file that has not been published yet, with the error handling for each step (D1, D6).
+/// A temporary snapshot file that has not been published yet, with the error handling for each step (D1 and D6 in
+/// docs/internals/snapshot-format.md).
 /// </summary>
 /// <remarks>
-/// It holds its claims until it is published, abandoned or closed, each of which happens at most once.
+/// The file holds claims, which are paths reserved in the store against other writers. The claims are released when the
+/// file is published, abandoned or closed, each of which happens at most once.
 /// </remarks>
 internal sealed class SnapshotFile
 {
@@ -52,7 +54,8 @@ internal sealed class SnapshotFile
             disk.CreateDirectory(SnapshotPaths.Directory(group));
             if (disk.FileExists(path))
             {
-                // The store could not delete this leftover at startup. We hold the claim on the position, so we may.
+                // The store could not delete this leftover at startup. Deleting it now is safe, because we hold the
+                // claim on this snapshot.
                 disk.Delete(path);
             }
 
@@ -65,7 +68,7 @@ internal sealed class SnapshotFile
     }
 
     /// <summary>
-    /// Opens the file left by an interrupted transfer. None of its contents count until they are rewritten.
+    /// Opens the file left by an interrupted transfer. The existing contents are not trusted until they are rewritten.
     /// </summary>
     public static SnapshotFile Reopen(
         SnapshotStore store,
@@ -162,7 +165,7 @@ internal sealed class SnapshotFile
         new(
             SnapshotError.NoSpace,
             path,
-            $"no space for the snapshot; what was begun is removed. {exception.Message}",
+            $"not enough disk space for the snapshot; the partial file was removed. {exception.Message}",
             inner: exception
         );
 

@@ -9,7 +9,7 @@ namespace Graft.Storage;
 /// Encodes and decodes the sections of a snapshot file. docs/internals/snapshot-format.md is the specification, and
 /// defines the conditions (S1) and following.
 /// </summary>
-/// <remarks>The read methods return a fault instead of throwing, whatever the input.</remarks>
+/// <remarks>The read methods never throw on invalid input. They return a fault instead.</remarks>
 internal static class SnapshotFormat
 {
     public const uint Version = 1;
@@ -64,7 +64,9 @@ internal static class SnapshotFormat
 
         // Read the header back now. Otherwise an invalid position would go unnoticed until the next start.
         SnapshotFault? fault = ReadHeader(bytes, SnapshotExpectation.Anything, out header!);
-        return fault is null ? bytes : throw new ArgumentException($"This is no snapshot: {fault}.", nameof(snapshot));
+        return fault is null
+            ? bytes
+            : throw new ArgumentException($"The snapshot header is invalid {fault}.", nameof(snapshot));
     }
 
     /// <summary>Checks (S1) and the length condition of (S2) on the first <see cref="PrefixBytes"/> bytes.</summary>
@@ -73,7 +75,7 @@ internal static class SnapshotFormat
         headerBytes = 0;
         if (!bytes.StartsWith(Magic))
         {
-            return Damaged(0, $"the magic {Text(Magic)}", Text(bytes[..Magic.Length]));
+            return Damaged(0, $"the magic number {Text(Magic)}", Text(bytes[..Magic.Length]));
         }
 
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[HeaderBytesOffset..]);
@@ -95,9 +97,9 @@ internal static class SnapshotFormat
     {
         header = null;
         uint crc = Crc32C.Of(bytes[..^CrcBytes]);
-        if (CheckCrc(0, "header", crc, BinaryPrimitives.ReadUInt32LittleEndian(bytes[^CrcBytes..])) is { } rot)
+        if (CheckCrc(0, "header", crc, BinaryPrimitives.ReadUInt32LittleEndian(bytes[^CrcBytes..])) is { } crcFault)
         {
-            return rot;
+            return crcFault;
         }
 
         // Check the version only after the CRC, so that a flipped bit isn't mistaken for a newer format.
@@ -107,8 +109,8 @@ internal static class SnapshotFormat
             return new SnapshotFault(
                 SnapshotValidity.UnknownFormat,
                 VersionOffset,
-                $"format {Version}, the newest this program reads",
-                $"format {version}"
+                $"format version {Version} (the newest supported)",
+                $"format version {version}"
             );
         }
 
@@ -118,7 +120,11 @@ internal static class SnapshotFormat
                 : BinaryPrimitives.ReadUInt32LittleEndian(bytes[MembershipBytesOffset..]);
         if (membershipBytes != bytes.Length - MembershipOffset - CrcBytes)
         {
-            return Damaged(HeaderBytesOffset, "a header that its membership fills", $"{bytes.Length} bytes");
+            return Damaged(
+                HeaderBytesOffset,
+                "a header length that matches the membership length",
+                $"{bytes.Length} bytes"
+            );
         }
 
         uint chunkBytes = BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChunkBytesOffset..]);
@@ -129,7 +135,7 @@ internal static class SnapshotFormat
 
         if (!MembershipCodec.TryRead(bytes[MembershipOffset..^CrcBytes], out Membership membership, out string error))
         {
-            return Damaged(MembershipOffset, "a membership", $"none: {error.TrimEnd('.')}");
+            return Damaged(MembershipOffset, "a valid membership", $"invalid data: {error.TrimEnd('.')}");
         }
 
         EntryId last = EntryId.Of(ReadUInt64(bytes, LastOffset + 8), ReadUInt64(bytes, LastOffset));
@@ -138,8 +144,8 @@ internal static class SnapshotFormat
         {
             return Damaged(
                 MembershipIndexOffset,
-                $"a configuration of index {last.Index} at most",
-                $"one of index {membershipIndex}"
+                $"a configuration index of at most {last.Index}",
+                $"{membershipIndex}"
             );
         }
 
@@ -151,9 +157,9 @@ internal static class SnapshotFormat
             bytes.Length,
             crc
         );
-        if (expectation.Check(read) is { } other)
+        if (expectation.Check(read) is { } mismatch)
         {
-            return other;
+            return mismatch;
         }
 
         header = read;
@@ -179,7 +185,7 @@ internal static class SnapshotFormat
         chunkBytes = (int)Math.Min(length, (uint)header.ChunkBytes);
         return length <= (uint)header.ChunkBytes
             ? null
-            : Damaged(offset, $"a chunk of at most {header.ChunkBytes} bytes", $"one of {length}");
+            : Damaged(offset, $"a chunk of at most {header.ChunkBytes} bytes", $"{length} bytes");
     }
 
     /// <summary>Checks the checksum of a complete chunk (S6).</summary>
@@ -220,7 +226,7 @@ internal static class SnapshotFormat
         footer = default;
         if (!bytes[28..].SequenceEqual(EndMagic))
         {
-            return Damaged(offset, $"a chunk, or a footer with the magic {Text(EndMagic)}", Text(bytes[28..]));
+            return Damaged(offset, $"a chunk, or a footer with the magic number {Text(EndMagic)}", Text(bytes[28..]));
         }
 
         if (
@@ -230,10 +236,10 @@ internal static class SnapshotFormat
                 CrcOfFooter(header, bytes),
                 BinaryPrimitives.ReadUInt32LittleEndian(bytes[24..])
             ) is
-            { } rot
+            { } crcFault
         )
         {
-            return rot;
+            return crcFault;
         }
 
         footer = new SnapshotFooter(
@@ -243,11 +249,7 @@ internal static class SnapshotFormat
         );
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != 0)
         {
-            return Damaged(
-                offset,
-                "the zero that ends the chunks",
-                $"{BinaryPrimitives.ReadUInt32LittleEndian(bytes)}"
-            );
+            return Damaged(offset, "the end-of-chunks marker 0", $"{BinaryPrimitives.ReadUInt32LittleEndian(bytes)}");
         }
 
         return footer.FileBytes == offset + FooterBytes
@@ -256,13 +258,7 @@ internal static class SnapshotFormat
     }
 
     public static SnapshotFault? CheckCrc(long offset, string part, uint computed, uint stored) =>
-        computed == stored
-            ? null
-            : Damaged(
-                offset,
-                $"a {part} with the CRC {Hex(stored)} that is stored with it",
-                $"one with {Hex(computed)}"
-            );
+        computed == stored ? null : Damaged(offset, $"{part} CRC {Hex(stored)}", Hex(computed));
 
     public static SnapshotFault Damaged(long offset, string expected, string found) =>
         new(SnapshotValidity.Damaged, offset, expected, found);

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>The fields of a snapshot file's header.</summary>
-/// <param name="Cluster">The cluster that it belongs to.</param>
-/// <param name="Group">The group that it belongs to.</param>
+/// <param name="Cluster">The cluster that the snapshot belongs to.</param>
+/// <param name="Group">The group that the snapshot belongs to.</param>
 /// <param name="Snapshot">The log position and the configuration. The size is not stored in the header.</param>
 /// <param name="ChunkBytes">The number of content bytes in every chunk but the last.</param>
 /// <param name="Bytes">The length of the header, which is the offset of the first chunk.</param>

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Storage;
 
-/// <summary>One snapshot of a group, as identified by its file name.</summary>
-/// <param name="Last">The last entry that it covers.</param>
-/// <param name="Verdict">The result of verifying it.</param>
+/// <summary>One snapshot of a group, as identified by the file name.</summary>
+/// <param name="Last">The last entry that the snapshot covers.</param>
+/// <param name="Verdict">The result of verifying the snapshot.</param>
 public sealed record SnapshotListing(EntryId Last, SnapshotVerdict Verdict);

@@ -11,7 +11,9 @@ namespace Graft.Storage;
 /// <para>
 /// A unit is the header, a chunk or the footer. The parser moves from the header through the chunks to the end.
 /// </para>
-/// <para>It buffers one unit at a time. Lengths in the file are checked against limits before they are used.</para>
+/// <para>
+/// The parser buffers one unit at a time. Lengths in the file are checked against limits before they are used.
+/// </para>
 /// </remarks>
 internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposable
 {
@@ -24,7 +26,7 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
     /// <summary>The header, or null until it is verified.</summary>
     public SnapshotHeader? Header { get; private set; }
 
-    /// <summary>The footer, or null until it and thus the whole file are verified.</summary>
+    /// <summary>The footer, or null until the whole file is verified.</summary>
     public SnapshotFooter? Footer { get; private set; }
 
     public long Chunks { get; private set; }
@@ -46,8 +48,8 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
     /// <returns>Whether <see cref="Unit"/> is a verified unit, which ends at <see cref="VerifiedBytes"/>.</returns>
     /// <param name="source">The input, which is advanced past the consumed bytes.</param>
     /// <param name="fault">
-    /// The reason why the unit was rejected, if it was. Its bytes are discarded, and <see cref="Position"/> returns to
-    /// its start.
+    /// The reason why the unit was rejected, or null. The bytes of a rejected unit are discarded, and
+    /// <see cref="Position"/> returns to the start of the unit.
     /// </param>
     public bool TryTake(ref ReadOnlySpan<byte> source, out SnapshotFault? fault)
     {
@@ -93,7 +95,7 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
             return null;
         }
 
-        string part = Header is null ? "a whole header" : $"chunk {Chunks} or the footer, whole";
+        string part = Header is null ? "a complete header" : $"a complete chunk {Chunks} or a complete footer";
         return SnapshotFormat.Damaged(VerifiedBytes, part, $"the end of the file at byte {Position}");
     }
 
@@ -110,7 +112,7 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
     private SnapshotFault TrailingBytesFault(int bytes, out int goal)
     {
         goal = 0;
-        return SnapshotFormat.Damaged(VerifiedBytes, "the end of the file", $"{bytes} or more bytes behind it");
+        return SnapshotFormat.Damaged(VerifiedBytes, "the end of the file", $"at least {bytes} trailing bytes");
     }
 
     /// <summary>
@@ -133,7 +135,7 @@ internal sealed class SnapshotParser(SnapshotExpectation expectation) : IDisposa
         SnapshotFault? fault = SnapshotFormat.ReadChunkBytes(Header, _buffer, VerifiedBytes, out int chunkBytes);
         goal = chunkBytes == 0 ? SnapshotFormat.FooterBytes : SnapshotFormat.ChunkHeaderBytes + chunkBytes;
         return fault is null && chunkBytes > 0 && Chunks > 0 && _lastChunkBytes < Header.ChunkBytes
-            ? SnapshotFormat.Damaged(VerifiedBytes, "the footer behind a short chunk", $"a chunk of {chunkBytes} bytes")
+            ? SnapshotFormat.Damaged(VerifiedBytes, "the footer after a short chunk", $"a chunk of {chunkBytes} bytes")
             : fault;
     }
 

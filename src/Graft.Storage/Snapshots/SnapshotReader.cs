@@ -53,13 +53,13 @@ public sealed class SnapshotReader : IDisposable
     /// <summary>The size of the content that the state machine wrote, in bytes.</summary>
     public long ContentBytes => Description.ContentBytes;
 
-    /// <summary>The length of the file. It is announced to receivers, and <see cref="ReadRaw"/> ends there.</summary>
+    /// <summary>The length of the file, as announced to receivers. <see cref="ReadRaw"/> ends at this offset.</summary>
     public long FileBytes => Snapshot.Bytes;
 
     /// <summary>Reads the next bytes of the content.</summary>
     /// <returns>
-    /// The number of bytes read. It is less than the buffer's length only at the end of the content, and zero after
-    /// that.
+    /// The number of bytes read. The result is less than the buffer's length only at the end of the content, and zero
+    /// after that.
     /// </returns>
     /// <exception cref="SnapshotException">
     /// <see cref="SnapshotError.Damaged"/>. Discard everything read so far.
@@ -81,9 +81,9 @@ public sealed class SnapshotReader : IDisposable
         int done = 0;
         while (done < content.Length && offset + done < ContentBytes)
         {
-            long place = offset + done;
-            ReadOnlySpan<byte> chunk = Load(place / _header.ChunkBytes);
-            ReadOnlySpan<byte> rest = chunk[(SnapshotFormat.ChunkHeaderBytes + (int)(place % _header.ChunkBytes))..];
+            long position = offset + done;
+            ReadOnlySpan<byte> chunk = Load(position / _header.ChunkBytes);
+            ReadOnlySpan<byte> rest = chunk[(SnapshotFormat.ChunkHeaderBytes + (int)(position % _header.ChunkBytes))..];
             done += CopyStart(rest, content[done..]);
         }
 
@@ -92,7 +92,8 @@ public sealed class SnapshotReader : IDisposable
 
     /// <summary>Reads the raw bytes of the file, for sending to another node.</summary>
     /// <returns>
-    /// The number of bytes read. It is less than the buffer's length only at the end of the file, and zero after that.
+    /// The number of bytes read. The result is less than the buffer's length only at the end of the file, and zero
+    /// after that.
     /// </returns>
     /// <exception cref="SnapshotException">
     /// <see cref="SnapshotError.Damaged"/>. The bytes returned earlier are intact, but the rest can't be sent.
@@ -106,13 +107,13 @@ public sealed class SnapshotReader : IDisposable
         int done = 0;
         while (done < bytes.Length && offset + done < FileBytes)
         {
-            long place = offset + done;
+            long position = offset + done;
             long unit =
-                place < _header.Bytes ? HeaderUnit
-                : place >= _footerOffset ? Description.Chunks
-                : (place - _header.Bytes) / (SnapshotFormat.ChunkHeaderBytes + _header.ChunkBytes);
+                position < _header.Bytes ? HeaderUnit
+                : position >= _footerOffset ? Description.Chunks
+                : (position - _header.Bytes) / (SnapshotFormat.ChunkHeaderBytes + _header.ChunkBytes);
             ReadOnlySpan<byte> loaded = Load(unit);
-            done += CopyStart(loaded[(int)(place - OffsetOf(unit))..], bytes[done..]);
+            done += CopyStart(loaded[(int)(position - OffsetOf(unit))..], bytes[done..]);
         }
 
         return done;
@@ -147,7 +148,7 @@ public sealed class SnapshotReader : IDisposable
 
     private long EndOf(long unit) => unit == Description.Chunks ? FileBytes : OffsetOf(unit + 1);
 
-    /// <summary>Loads and verifies a unit. The most recent unit is cached.</summary>
+    /// <summary>Loads and verifies a unit: the header, a chunk or the footer. The most recent unit is cached.</summary>
     private ReadOnlySpan<byte> Load(long unit)
     {
         long offset = OffsetOf(unit);
@@ -199,7 +200,7 @@ public sealed class SnapshotReader : IDisposable
             length = SnapshotFormat.Damaged(
                 offset,
                 $"a chunk of {bytes.Length - SnapshotFormat.ChunkHeaderBytes} bytes",
-                $"one of {chunkBytes}"
+                $"{chunkBytes} bytes"
             );
         }
 

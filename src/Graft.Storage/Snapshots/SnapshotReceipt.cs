@@ -13,12 +13,14 @@ public readonly record struct SnapshotReceipt(SnapshotReceiptOutcome Outcome, lo
 /// <summary>The outcome of passing a piece of a snapshot to a <see cref="SnapshotReceiver"/>.</summary>
 public enum SnapshotReceiptOutcome
 {
-    /// <summary>The whole piece was accepted. The units that it completed are verified and written.</summary>
+    /// <summary>
+    /// The whole piece was accepted. Any header, chunk or footer that the piece completed is verified and written.
+    /// </summary>
     Accepted,
 
     /// <summary>
-    /// The piece was ignored because it doesn't start where the previous one ended. It is a duplicate or arrived out of
-    /// order.
+    /// The piece was ignored because it doesn't start where the previous one ended. The piece is a duplicate or arrived
+    /// out of order.
     /// </summary>
     WrongOffset,
 
@@ -26,8 +28,7 @@ public enum SnapshotReceiptOutcome
     BehindEnd,
 
     /// <summary>
-    /// The header, chunk or footer that contains the piece failed verification. Earlier data is kept unless the resume
-    /// offset says otherwise.
+    /// The header, chunk or footer that contains the piece failed verification. Data before the resume offset is kept.
     /// </summary>
     Damaged,
 

@@ -5,10 +5,11 @@ namespace Graft.Storage;
 /// <summary>Receives another node's snapshot file in pieces, and publishes it once it is complete.</summary>
 /// <remarks>
 /// <para>
-/// Not thread-safe. Only verified units are written to the file; see docs/internals/snapshot-format.md, Receipt.
+/// Not thread-safe. The header, each chunk and the footer are written to the file only after verification; see
+/// docs/internals/snapshot-format.md, Receipt.
 /// </para>
 /// <para>
-/// If disposed without <see cref="Complete"/>, it keeps the partial file, from which
+/// Disposing the receiver without <see cref="Complete"/> keeps the partial file, from which
 /// <see cref="SnapshotStore.OpenReceive"/> resumes.
 /// </para>
 /// </remarks>
@@ -122,7 +123,7 @@ public sealed class SnapshotReceiver : IDisposable
             throw new SnapshotException(
                 SnapshotError.Incomplete,
                 _file.Path,
-                $"{ResumeOffset} of {TotalBytes} bytes have been received."
+                $"the transfer is incomplete: only {ResumeOffset} of {TotalBytes} bytes have been received."
             );
         }
 
@@ -177,7 +178,11 @@ public sealed class SnapshotReceiver : IDisposable
 
             if (IsWhole && VerifiedBytes != TotalBytes)
             {
-                fault = SnapshotFormat.Damaged(VerifiedBytes, $"a file of {TotalBytes} bytes, as announced", "its end");
+                fault = SnapshotFormat.Damaged(
+                    VerifiedBytes,
+                    $"the announced length of {TotalBytes} bytes",
+                    "the end of the file"
+                );
                 Restart();
                 return fault;
             }

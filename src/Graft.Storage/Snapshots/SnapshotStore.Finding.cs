@@ -26,23 +26,23 @@ public sealed partial class SnapshotStore
     }
 
     /// <summary>
-    /// Finds the snapshot to start from: the newest one that passes full verification. It is durable when this method
-    /// returns.
+    /// Finds the snapshot to start from: the newest one that passes full verification. That snapshot is durable when
+    /// this method returns.
     /// </summary>
     /// <param name="group">The group.</param>
     /// <param name="warnings">
-    /// Receives a warning for each newer, corrupt snapshot. Those are renamed, not deleted (D3).
+    /// Receives a warning for each newer, corrupt snapshot. Such files are set aside (renamed), not deleted (D3).
     /// </param>
     /// <returns>
     /// The snapshot, or null if there is none. The caller must decide whether the log compensates for a corrupt one.
     /// </returns>
     /// <exception cref="SnapshotException">
-    /// The newest intact snapshot belongs to another cluster or has a newer format. An older one is not used instead,
-    /// because the log after it may have been compacted.
+    /// The newest intact snapshot belongs to another cluster or has a newer format. An older snapshot is not used
+    /// instead, because the entries that follow the older one may have been compacted.
     /// </exception>
     /// <exception cref="StorageFailedException">The directory could not be fsynced.</exception>
     /// <exception cref="DiskException">
-    /// A snapshot could not be opened. This does not imply that it is corrupt.
+    /// A snapshot could not be opened. The snapshot is not necessarily corrupt.
     /// </exception>
     public Snapshot? FindNewestValid(GroupId group, ICollection<SnapshotWarning> warnings)
     {
@@ -108,7 +108,14 @@ public sealed partial class SnapshotStore
 
             if (verdict.Fault is { } fault)
             {
-                warnings.Add(new SnapshotWarning(verdict.File, $"it is not ours to delete: {fault}.", fault));
+                warnings.Add(
+                    new SnapshotWarning(
+                        verdict.File,
+                        "the snapshot was not pruned, because it belongs to another cluster or has an unsupported "
+                            + $"format: {fault}.",
+                        fault
+                    )
+                );
             }
             else if (kept < keep)
             {
@@ -230,7 +237,7 @@ public sealed partial class SnapshotStore
         return positions;
     }
 
-    /// <summary>Verifies a snapshot, and sets it aside if it is corrupt.</summary>
+    /// <summary>Verifies a snapshot, and renames a corrupt one so that it is not used again.</summary>
     /// <returns>False if the file has disappeared since it was listed.</returns>
     private bool TryVerifyOrSetAside(
         GroupId group,
@@ -239,9 +246,9 @@ public sealed partial class SnapshotStore
         [NotNullWhen(true)] out SnapshotVerdict? verdict
     )
     {
-        while (TryVerify(group, last, out verdict, out long ended))
+        while (TryVerify(group, last, out verdict, out long releasedClaims))
         {
-            if (verdict.Validity != SnapshotValidity.Damaged || TrySetAside(group, verdict, ended, warnings))
+            if (verdict.Validity != SnapshotValidity.Damaged || TrySetAside(group, verdict, releasedClaims, warnings))
             {
                 return true;
             }
@@ -255,13 +262,13 @@ public sealed partial class SnapshotStore
         GroupId group,
         EntryId last,
         [NotNullWhen(true)] out SnapshotVerdict? verdict,
-        out long ended
+        out long releasedClaims
     )
     {
         string path = SnapshotPaths.Snapshot(group, last);
         lock (_lock)
         {
-            ended = _releasedClaims;
+            releasedClaims = _releasedClaims;
         }
 
         Pin(path);
@@ -282,13 +289,18 @@ public sealed partial class SnapshotStore
     }
 
     /// <returns>
-    /// False, with no effect, if an intact file may have replaced the corrupt one since it was verified.
+    /// False, with no effect, if an intact file may have replaced the corrupt one since the verification.
     /// </returns>
-    private bool TrySetAside(GroupId group, SnapshotVerdict verdict, long ended, ICollection<SnapshotWarning> warnings)
+    private bool TrySetAside(
+        GroupId group,
+        SnapshotVerdict verdict,
+        long releasedClaims,
+        ICollection<SnapshotWarning> warnings
+    )
     {
         ThrowIfFailed();
         SnapshotFault fault = verdict.Fault!;
-        string reason = $"the snapshot is damaged {fault}.";
+        string reason = $"the snapshot is corrupt {fault}.";
         string target = verdict.File + SnapshotPaths.DamagedSuffix;
         try
         {
@@ -297,12 +309,16 @@ public sealed partial class SnapshotStore
                 if (_claims.Contains(verdict.File))
                 {
                     warnings.Add(
-                        new SnapshotWarning(verdict.File, $"{reason} It is skipped; a whole one is on its way.", fault)
+                        new SnapshotWarning(
+                            verdict.File,
+                            $"{reason} The file is skipped, and a replacement is being written or received.",
+                            fault
+                        )
                     );
                     return true;
                 }
 
-                if (_releasedClaims != ended)
+                if (_releasedClaims != releasedClaims)
                 {
                     return false;
                 }
@@ -323,13 +339,19 @@ public sealed partial class SnapshotStore
         catch (DiskException exception)
         {
             warnings.Add(
-                new SnapshotWarning(verdict.File, $"{reason} It is skipped, and stays. {exception.Message}", fault)
+                new SnapshotWarning(
+                    verdict.File,
+                    $"{reason} The file is skipped, but could not be renamed. {exception.Message}",
+                    fault
+                )
             );
             return true;
         }
 
         FlushNames(group);
-        warnings.Add(new SnapshotWarning(verdict.File, $"{reason} It is skipped, and kept as {target}.", fault));
+        warnings.Add(
+            new SnapshotWarning(verdict.File, $"{reason} The file is skipped, and was renamed to {target}.", fault)
+        );
         return true;
     }
 }

@@ -10,7 +10,7 @@ namespace Graft.Storage;
 /// <para>The store is thread-safe. Its writers, receivers and readers are not.</para>
 /// <para>
 /// After a <see cref="StorageFailedException"/>, every attempt to write, receive, set aside or prune a snapshot throws
-/// it again. Reading still works.
+/// that exception again. Reading still works.
 /// </para>
 /// </remarks>
 public sealed partial class SnapshotStore
@@ -28,8 +28,8 @@ public sealed partial class SnapshotStore
     private readonly SortedDictionary<string, int> _pins = new(StringComparer.Ordinal);
     private readonly SortedSet<GroupId> _durable = [];
 
-    // How often a writer or receiver has released the files it had claimed. If this changes while a file is being
-    // verified, that file may have been replaced.
+    // The number of times that a writer or receiver has released the paths that it reserved in _claims. If this number
+    // changes while a file is being verified, that file may have been replaced.
     private long _releasedClaims;
     private StorageFailedException? _failure;
 
@@ -41,7 +41,7 @@ public sealed partial class SnapshotStore
     /// modified.
     /// </summary>
     /// <param name="disk">
-    /// The disk that contains, or will contain, <c>snapshots/</c>. No other store may be open on it.
+    /// The disk that contains, or will contain, <c>snapshots/</c>. No other store may be open on the same disk.
     /// </param>
     /// <param name="cluster">The cluster. Snapshots of other clusters are rejected.</param>
     /// <param name="warnings">
@@ -105,7 +105,7 @@ public sealed partial class SnapshotStore
     /// The file could not be created, for a reason other than lack of space. Nothing was started.
     /// </exception>
     /// <exception cref="ArgumentException">
-    /// The configuration has too many members, or its index is after the snapshot's.
+    /// The configuration has too many members, or the configuration's index is after the snapshot's last entry.
     /// </exception>
     public SnapshotWriter Create(GroupId group, Snapshot snapshot)
     {
@@ -198,7 +198,7 @@ public sealed partial class SnapshotStore
         }
     }
 
-    /// <summary>Opens a snapshot for restoring or sending. It is not pruned while it is open.</summary>
+    /// <summary>Opens a snapshot for restoring or sending. An open snapshot is never pruned.</summary>
     /// <param name="group">The group.</param>
     /// <param name="last">The snapshot's last entry.</param>
     /// <exception cref="SnapshotException">
@@ -230,7 +230,7 @@ public sealed partial class SnapshotStore
                 throw new SnapshotException(
                     SnapshotError.NotFound,
                     path,
-                    "there is no such snapshot.",
+                    "the snapshot does not exist.",
                     inner: exception
                 );
             }
@@ -327,7 +327,11 @@ public sealed partial class SnapshotStore
             {
                 if (_claims.Contains(claim))
                 {
-                    throw new SnapshotException(SnapshotError.Busy, claim, "it is being written or received already.");
+                    throw new SnapshotException(
+                        SnapshotError.Busy,
+                        claim,
+                        "a snapshot is already being written or received."
+                    );
                 }
             }
 
@@ -343,12 +347,12 @@ public sealed partial class SnapshotStore
         }
     }
 
-    private void DeleteIn(string directory, Func<string, bool> isMeant, ICollection<SnapshotWarning>? warnings)
+    private void DeleteIn(string directory, Func<string, bool> shouldDelete, ICollection<SnapshotWarning>? warnings)
     {
         foreach (string name in _disk.ListFiles(directory))
         {
             string path = $"{directory}/{name}";
-            if (isMeant(name))
+            if (shouldDelete(name))
             {
                 TryDelete(path, warnings);
             }
@@ -364,7 +368,7 @@ public sealed partial class SnapshotStore
         }
         catch (DiskException exception)
         {
-            warnings?.Add(new SnapshotWarning(path, $"it could not be deleted and stays. {exception.Message}", null));
+            warnings?.Add(new SnapshotWarning(path, $"the file could not be deleted. {exception.Message}", null));
             return false;
         }
     }

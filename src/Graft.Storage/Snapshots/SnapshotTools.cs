@@ -5,7 +5,7 @@ namespace Graft.Storage;
 /// <summary>Inspects a snapshot file at any path, without modifying it.</summary>
 public static class SnapshotTools
 {
-    // The size of each disk read, which is independent of the parser's unit size.
+    // The size of each disk read, which is independent of the snapshot's chunk size.
     private const int ReadBytes = 64 * 1024;
     private const int ReadsMax = 3;
 
@@ -20,7 +20,9 @@ public static class SnapshotTools
     }
 
     /// <summary>Opens a snapshot outside any store, for restoring. Verifies the header and footer.</summary>
-    /// <param name="disk">The disk that contains the file. The file must remain there while it is open.</param>
+    /// <param name="disk">
+    /// The disk that contains the file. The file must remain there until the reader is disposed.
+    /// </param>
     /// <param name="file">The path, which may have any name.</param>
     /// <exception cref="SnapshotException">The file is corrupt, incomplete or in an unknown format.</exception>
     /// <exception cref="DiskException">The file can't be opened or read.</exception>
@@ -121,11 +123,7 @@ public static class SnapshotTools
         }
         catch (DiskException exception)
         {
-            return SnapshotFormat.Damaged(
-                parser.Position,
-                "a readable byte",
-                $"a disk that says \"{exception.Message}\""
-            );
+            return SnapshotFormat.Damaged(parser.Position, "readable data", $"the disk error \"{exception.Message}\"");
         }
         finally
         {
@@ -145,7 +143,7 @@ public static class SnapshotTools
         int read = file.ReadAll(prefix, 0);
         if (read < prefix.Length)
         {
-            return SnapshotFormat.Damaged(0, "a whole header", $"the end of the file at byte {read}");
+            return SnapshotFormat.Damaged(0, "a complete header", $"the end of the file at byte {read}");
         }
 
         if (SnapshotFormat.ReadPrefix(prefix, out int headerBytes) is { } noHeader)
@@ -157,7 +155,7 @@ public static class SnapshotTools
         read = file.ReadAll(bytes, 0);
         if (read < headerBytes)
         {
-            return SnapshotFormat.Damaged(0, "a whole header", $"the end of the file at byte {read}");
+            return SnapshotFormat.Damaged(0, "a complete header", $"the end of the file at byte {read}");
         }
 
         if (SnapshotFormat.ReadHeader(bytes, expectation, out header) is { } badHeader)
@@ -171,7 +169,7 @@ public static class SnapshotTools
         {
             return SnapshotFormat.Damaged(
                 headerBytes,
-                "a chunk or the footer, whole",
+                "a complete chunk or footer",
                 $"the end of the file at byte {file.Length}"
             );
         }
@@ -189,7 +187,7 @@ public static class SnapshotTools
             && headerBytes + content + (header!.ChunksOf(content) * SnapshotFormat.ChunkHeaderBytes) == offset;
         return fits
             ? null
-            : SnapshotFormat.Damaged(offset + 16, "the content length that fills the file", $"{content}");
+            : SnapshotFormat.Damaged(offset + 16, "a content length that matches the file length", $"{content}");
     }
 
     private static SnapshotDescription DescriptionOf(SnapshotHeader header, SnapshotFooter footer) =>

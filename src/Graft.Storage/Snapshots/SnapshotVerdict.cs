@@ -1,6 +1,6 @@
 namespace Graft.Storage;
 
-/// <summary>The result of verifying a snapshot file, up to its end or the first fault.</summary>
+/// <summary>The result of verifying a snapshot file. Verification stops at the first fault.</summary>
 /// <param name="File">The path of the file, relative to the data directory.</param>
 /// <param name="Description">The snapshot's metadata, or null if it is invalid.</param>
 /// <param name="Fault">The first fault, or null if the snapshot is valid.</param>

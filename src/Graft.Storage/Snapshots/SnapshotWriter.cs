@@ -56,7 +56,9 @@ public sealed class SnapshotWriter : IDisposable
     /// Finishes the content, makes the file and its name durable, and publishes the snapshot. Replaces any snapshot at
     /// the same position.
     /// </summary>
-    /// <returns>The snapshot, including its length. The log entries that it covers may now be compacted.</returns>
+    /// <returns>
+    /// The snapshot, including the file length. The log entries covered by the snapshot may now be compacted.
+    /// </returns>
     /// <exception cref="SnapshotException">
     /// <see cref="SnapshotError.NoSpace"/>. The partial file was deleted.
     /// </exception>

@@ -37,14 +37,17 @@ internal static class DirectorySalt
         if (found.Count == 0)
         {
             note =
-                "The file 'identity' can't be read, which has the salt of all records, and no segment tells it: none can be verified. Restore the file.";
+                "The 'identity' file, which contains the salt needed to verify records, is unreadable, and the salt "
+                + "can't be derived from any segment. No records can be verified. Restore the file.";
             return 0;
         }
 
-        (ulong most, int times) = found.MaxBy(each => each.Value);
+        (ulong commonest, int segmentCount) = found.MaxBy(each => each.Value);
         note =
-            $"The file 'identity' can't be read, which has the salt of all records. It was told from the first records of {times} segments; no start does that.";
-        return most;
+            "The 'identity' file, which contains the salt needed to verify records, is unreadable. This tool "
+            + $"derived the salt from the first records of {segmentCount} segments, but a node can't start "
+            + "without the file.";
+        return commonest;
     }
 
     private static bool TryReadStart(IDisk disk, string path, byte[] bytes)
@@ -54,7 +57,7 @@ internal static class DirectorySalt
             using IDiskFile file = disk.Open(path, DiskAccess.Read);
             return file.TryReadFully(bytes, SegmentHeader.Size);
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             return false;
         }

@@ -54,7 +54,7 @@ internal sealed class LogReading : IDisposable
     {
         if (!_groups.TryGetValue(group, out GroupLog? log))
         {
-            throw new LogDamagedException($"The log has nothing of {group}.");
+            throw new LogDamagedException($"The log doesn't contain {group}.");
         }
 
         if (
@@ -64,7 +64,8 @@ internal sealed class LogReading : IDisposable
         )
         {
             throw new LogDamagedException(
-                $"Entry {index} of {group} isn't in the log, which holds those behind {log.Start.At} up to {log.Last}{(log.Lost is null ? "" : "; it lost entries above")}."
+                $"Entry {index} of {group} is not in the log, which contains the entries after {log.Start.At} up to "
+                    + $"{log.Last}{(log.Lost is null ? "" : "; later entries were lost")}."
             );
         }
 
@@ -93,7 +94,8 @@ internal sealed class LogReading : IDisposable
         }
 
         throw new LogDamagedException(
-            $"Entry {index} of {group} in {path} at byte {offset} isn't what recovery read there a moment ago."
+            $"Entry {index} of {group} in {path} at byte {offset} has changed or become unreadable since the "
+                + "log was scanned."
         );
     }
 

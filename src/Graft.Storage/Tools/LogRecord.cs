@@ -14,7 +14,9 @@ namespace Graft.Storage;
 /// <param name="Id">The index and term, whose meaning depends on the kind.</param>
 /// <param name="Length">The length of the body or of the unreadable range, in bytes.</param>
 /// <param name="Flags">The names of the flags, or "-".</param>
-/// <param name="Fault">The problem and the rule that it violates; empty for a valid record.</param>
+/// <param name="Fault">
+/// The problem and the violated rule (docs/internals/storage-format.md, section 3); empty for a valid record.
+/// </param>
 /// <param name="Body">The body.</param>
 public sealed record LogRecord(
     string Segment,
@@ -31,7 +33,7 @@ public sealed record LogRecord(
 )
 {
     /// <summary>
-    /// Whether the record satisfies the rules that involve only itself and its predecessor (R1 to R5).
+    /// Whether the record satisfies rules R1 to R5, which involve only this record and the preceding one.
     /// </summary>
     public bool IsSound => Fault.Length == 0;
 
@@ -45,7 +47,9 @@ public sealed record LogRecord(
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Segment}@{Offset, -10} {Sequence, 10} {Batch, 8} {Kind, -10} {(Group is { } group ? group.ToString() : "-"), -8} {Id.Index + "@" + Id.Term, -14} {Length, 9} {Flags, -8} {(IsSound ? "ok" : "BAD " + Fault)}"
+            $"{Segment}@{Offset, -10} {Sequence, 10} {Batch, 8} {Kind, -10} "
+                + $"{(Group is { } group ? group.ToString() : "-"), -8} {Id.Index + "@" + Id.Term, -14} {Length, 9} "
+                + $"{Flags, -8} {(IsSound ? "ok" : "BAD " + Fault)}"
         );
 
     /// <summary>

@@ -12,8 +12,8 @@ public enum LogState
     /// <summary>Data that may have been acknowledged is missing or corrupt.</summary>
     /// <remarks>
     /// Back up the directory first. If the other nodes form a majority without this one, start the node, and it will
-    /// get the lost entries from its leader. Otherwise keep all copies, and use <see cref="LogTools.Export"/> to see
-    /// which entries each still has.
+    /// get the lost entries from the leader. Otherwise keep the directories of all nodes, and use
+    /// <see cref="LogTools.Export"/> to see which entries each still has.
     /// </remarks>
     Damaged,
 }

@@ -7,8 +7,8 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary>
-/// Inspects the log in a data directory without modifying it, locking it or counting a start. <c>graft log</c> and
-/// <c>graft doctor --data</c> print the results.
+/// Inspects the log in a data directory. The methods don't modify or lock the directory, and don't increment the
+/// incarnation. <c>graft log</c> and <c>graft doctor --data</c> print the results.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -43,7 +43,14 @@ public static class LogTools
 
         if (!disk.FileExists("identity"))
         {
-            return new DirectoryListing(null, null, 0, 0, "missing: no start takes this directory", holder);
+            return new DirectoryListing(
+                null,
+                null,
+                0,
+                0,
+                "missing: a node can't start on an existing log without this file",
+                holder
+            );
         }
 
         List<byte[]> slots = ReadSlots(disk, out DiskException? unreadable);
@@ -54,7 +61,7 @@ public static class LogTools
                 null,
                 0,
                 0,
-                "damaged in both copies: no start takes this directory",
+                "damaged in both copies: a node can't start on this directory",
                 holder
             )
             {
@@ -102,7 +109,7 @@ public static class LogTools
             {
                 using IDiskFile file = disk.Open($"{Directory}/{name}", DiskAccess.Read);
                 listings.Add(
-                    new SegmentListing(name, null, file.Length, "not looked at", IsNeeded: false, 0, 0, 0, 0, [])
+                    new SegmentListing(name, null, file.Length, "header not checked", IsNeeded: false, 0, 0, 0, 0, [])
                 );
             }
         }
@@ -137,7 +144,7 @@ public static class LogTools
                 foreach (LogRecord record in Segment.TryParse(name, out ulong number) ? walk.Records(number) : [])
                 {
                     // An unreadable range may belong to any group.
-                    bool isMeant =
+                    bool isIncluded =
                         group is null
                         || record.Kind == "unreadable"
                         || (
@@ -145,7 +152,7 @@ public static class LogTools
                             && (first is null || record.Id.Index >= first)
                             && (last is null || record.Id.Index <= last)
                         );
-                    if (isMeant)
+                    if (isIncluded)
                     {
                         yield return record;
                     }
@@ -154,7 +161,7 @@ public static class LogTools
         }
     }
 
-    /// <summary>Reads the whole log as a start would, and reports the result.</summary>
+    /// <summary>Reads the whole log as a starting node would, and reports the result.</summary>
     /// <exception cref="StorageRefusedException">
     /// A segment belongs to a different node than the rest, or has a newer format.
     /// </exception>
@@ -244,9 +251,9 @@ public static class LogTools
         using IDiskFile file = disk.Open($"{Directory}/{name}", DiskAccess.Read);
         byte[] block = Start(disk, $"{Directory}/{name}", 64);
         string header =
-            !SegmentHeader.TryRead(block, out SegmentHeader read) ? "header damaged"
-            : read.Number != number ? $"header of segment {read.Number:x16}"
-            : $"of {read.Node} in {read.Cluster}, format {read.Version}";
+            !SegmentHeader.TryRead(block, out SegmentHeader read) ? "header corrupt"
+            : read.Number != number ? $"header belongs to segment {read.Number:x16}"
+            : $"node {read.Node}, cluster {read.Cluster}, format {read.Version}";
         return new SegmentListing(
             name,
             number,
@@ -276,17 +283,18 @@ public static class LogTools
             if (bad.Sequence > 0)
             {
                 text.Append(
-                    $"It is record {bad.Sequence} of batch {bad.Batch}, a {bad.Kind}{(bad.Group is { } of ? $" of {of} at {bad.Id}" : "")}; "
+                    $"This is record {bad.Sequence} of batch {bad.Batch} "
+                        + $"({bad.Kind}{(bad.Group is { } of ? $" of {of} at {bad.Id}" : "")}). "
                         + (
                             bad.Batch < highestBatch
-                                ? $"batch {highestBatch} followed, so it was durable. "
-                                : "no batch followed it. "
+                                ? $"Batch {highestBatch} was written later, so the record had been durable. "
+                                : "No later batch was found. "
                         )
                 );
             }
             else
             {
-                text.Append(CultureInfo.InvariantCulture, $"{bad.Length} bytes there can't be read as records. ");
+                text.Append(CultureInfo.InvariantCulture, $"The next {bad.Length} bytes contain no valid records. ");
             }
         }
         else if (notes.Count > 0)
@@ -297,26 +305,31 @@ public static class LogTools
         if (state == LogState.Torn)
         {
             return text.Append(
-                    "This is how a crash in the middle of a write looks (R6). Nothing that was acknowledged is lost; the next start drops the batch. Start the node."
+                    "This is a torn write, caused by a crash in the middle of a write (R6). No acknowledged data "
+                        + "was lost, and the batch is dropped at the next start. You can start the node."
                 )
                 .ToString();
         }
 
         RecoveredGroup[] lost = [.. groups.Where(group => group.Lost is not null)];
-        text.Append(lost.Length == 0 ? "No group lost an entry by it. " : "");
+        text.Append(lost.Length == 0 ? "No group lost any entries. " : "");
         foreach (RecoveredGroup group in lost)
         {
             text.Append(
                     CultureInfo.InvariantCulture,
-                    $"{group.Id} keeps its entries up to {group.Last} and may have acknowledged "
+                    $"{group.Id} still has entries up to {group.Last}, but this node may have acknowledged "
                 )
                 .Append(
-                    group.Lost!.HighestAcknowledged is { } mark ? $"up to {mark}. " : "more, nobody knows how far. "
+                    group.Lost!.HighestAcknowledged is { } mark
+                        ? $"entries up to {mark}. "
+                        : "an unknown number of later entries. "
                 );
         }
 
         return text.Append(
-                "Copy the directory before anything else. If the other nodes are well, start this one: it votes with care and refills from its leader. Replace the disk if this happens again."
+                "Back up the data directory first. If the other nodes are healthy, start this node: its voting is "
+                    + "restricted until it recovers any lost entries from the leader. "
+                    + "Replace the disk if this happens again."
             )
             .ToString();
     }
@@ -325,7 +338,7 @@ public static class LogTools
         slot.AsSpan(0, 8).SequenceEqual("GRAFTID1"u8)
         && BinaryPrimitives.ReadUInt32LittleEndian(slot.AsSpan(60)) == Crc32C.Of(slot.AsSpan(0, 60));
 
-    // Read each slot separately, so that a bad sector loses only one.
+    // Read the two copies of the identity separately, so that a bad sector loses only one.
     private static List<byte[]> ReadSlots(IDisk disk, out DiskException? failure)
     {
         failure = null;
@@ -341,24 +354,24 @@ public static class LogTools
                     slots.Add(slot);
                 }
             }
-            catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+            catch (DiskException exception) when (exception.Error == DiskError.Failed)
             {
-                failure = unreadable;
+                failure = exception;
             }
         }
 
         return slots;
     }
 
-    private static byte[] Start(IDisk disk, string path, int most)
+    private static byte[] Start(IDisk disk, string path, int maxBytes)
     {
         using IDiskFile file = disk.Open(path, DiskAccess.Read);
-        byte[] bytes = new byte[Math.Min(most, file.Length)];
+        byte[] bytes = new byte[Math.Min(maxBytes, file.Length)];
         try
         {
             file.TryReadFully(bytes, 0);
         }
-        catch (DiskException unreadable) when (unreadable.Error == DiskError.Failed)
+        catch (DiskException exception) when (exception.Error == DiskError.Failed)
         {
             // Treat unreadable data as missing, as recovery does.
             bytes = [];

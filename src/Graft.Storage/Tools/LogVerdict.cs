@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Graft.Storage;
 
-/// <summary>The result of <see cref="LogTools.Verify"/>: what the next start would find, and why.</summary>
+/// <summary>
+/// The result of <see cref="LogTools.Verify"/>: the state that the next start would find, with an explanation.
+/// </summary>
 /// <param name="State">Whether the log is intact, torn or corrupt.</param>
 /// <param name="Explanation">
 /// A paragraph for the operator that describes the first problem; empty for an intact log.

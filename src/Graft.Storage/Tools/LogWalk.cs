@@ -72,7 +72,7 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
         if (!_image.IsBodyIntact(at, header))
         {
             uint computed = EntryChecksum.Of(header.Index, header.Term, (byte)header.Kind, _image.Body(at, header));
-            fault = $"R5: the body has the checksum {computed:x8} and should have {header.BodyChecksum:x8}";
+            fault = $"R5: body checksum mismatch (computed {computed:x8}, stored {header.BodyChecksum:x8})";
         }
 
         return new LogRecord(
@@ -99,11 +99,12 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
             return "";
         }
 
-        return $"R4: it should be record {before.Sequence + 1} behind one with the check {before.Check:x8}, and is record {header.Sequence} behind one with {header.Previous:x8}";
+        return $"R4: expected record {before.Sequence + 1} with previous checksum {before.Check:x8}, found record "
+            + $"{header.Sequence} with previous checksum {header.Previous:x8}";
     }
 
-    // After the last record come zeros or the contents of a retired segment. Report the rest only if it starts with a
-    // partial record of this segment.
+    // After the last record come zeros or the contents of a retired segment. Report those bytes only if they start with
+    // a partial record of this segment.
     private LogRecord? TornRemainder(string name, long at)
     {
         if (at + RecordHeader.Size > _image.Length)
@@ -124,20 +125,19 @@ internal sealed class LogWalk(IDisk disk, string directory, ulong salt)
         ReadOnlySpan<byte> bytes = _image.Bytes[(int)at..];
         if (bytes.Length < RecordHeader.Size)
         {
-            return "R1: the segment ends before a record's header does";
+            return "R1: the segment ends in the middle of a record header";
         }
 
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes);
         uint computed = RecordHeader.CheckOf(bytes, salt);
         uint segment = BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]);
         RecordHeader header = RecordHeader.Read(bytes);
-        return !bytes[..RecordHeader.Size].ContainsAnyExcept((byte)0)
-                ? "R1: a record should be here, and there are zeros"
-            : stored != computed ? $"R1: the header has the check {computed:x8} and should have {stored:x8}"
+        return !bytes[..RecordHeader.Size].ContainsAnyExcept((byte)0) ? "R1: expected a record, found zeros"
+            : stored != computed ? $"R1: header checksum mismatch (computed {computed:x8}, stored {stored:x8})"
             : BinaryPrimitives.ReadUInt16LittleEndian(bytes[62..]) != RecordHeader.TagOf(salt)
-                ? "R1: the tag isn't that of this directory's records"
+                ? "R1: the record's tag doesn't match this directory's salt"
             : segment != (uint)(_image.Number & uint.MaxValue)
-                ? $"R3: it is of segment {segment:x8}, and lies in {_image.Number:x16}"
-            : $"R2: no log has a record like {header}";
+                ? $"R3: the record belongs to segment {segment:x8}, but was found in segment {_image.Number:x16}"
+            : $"R2: the record has an invalid kind, length or number: {header}";
     }
 }

@@ -3,20 +3,20 @@ using System.Runtime.InteropServices;
 namespace Graft.Storage;
 
 /// <summary>
-/// Implements group commit for a log: it queues writes, stages the waiting ones into one batch, flushes the batch, and
-/// reports their completion.
+/// Implements group commit for a log: queues writes, stages the waiting ones into one batch, flushes the batch, and
+/// reports each write's completion.
 /// </summary>
 /// <remarks>
 /// <para>
-/// It has no thread of its own and never waits for work. A driver calls <see cref="Write"/>, <see cref="Flush"/>,
-/// <see cref="KeepReady"/> and <see cref="Prepare"/>, one at a time. The driver is the thread of a
-/// <see cref="LogWriter"/> in production, and the turns of a simulated process in simulation, so the simulator
-/// exercises the production writer.
+/// This class has no thread and never waits for work. A driver calls <see cref="Write"/>, <see cref="Flush"/>,
+/// <see cref="KeepReady"/> and <see cref="Prepare"/>, one at a time. In production, the driver is the thread of a
+/// <see cref="LogWriter"/>. In simulation, the driver is a simulated process, so the simulator exercises the production
+/// writer.
 /// </para>
 /// <para>
-/// There is no batching delay. A lone write is written immediately, and later ones accumulate during its fsync, so
-/// batches grow only with load. A write submitted during an fsync is staged into the next batch on the caller's thread,
-/// so that the batch is ready as soon as the disk is free.
+/// Writes are never delayed to fill a batch. A lone write is written immediately, and later ones accumulate during the
+/// fsync, so batches grow only with load. A write submitted during an fsync is staged into the next batch on the
+/// caller's thread, so that the batch is ready as soon as the disk is free.
 /// </para>
 /// </remarks>
 public sealed class BatchWriter
@@ -26,8 +26,8 @@ public sealed class BatchWriter
     private const int PreparedPerByte = 2;
     private const int PreparedStep = 1 << 20;
 
-    // The number of completions that can run inline in the 30 µs that it takes to wake the notifier thread. A
-    // completion that wakes a thread itself takes up to 1 µs.
+    // The number of completions that can run inline in the 30 µs needed to wake the notifier thread. A completion that
+    // wakes a thread itself takes up to 1 µs.
     private const int InlineCompletionsMax = 32;
 
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(1);
@@ -40,8 +40,8 @@ public sealed class BatchWriter
     private readonly RefusedWrites _refused = new();
     private readonly Action _notifyDurable;
 
-    // Both are in submission order. _queue holds new writes, and _taken dequeued ones, of which the first _staged are
-    // in the next batch.
+    // Both lists are in submission order. _queue holds new writes and _taken holds dequeued writes. The first _staged
+    // items of _taken are in the next batch.
     private readonly List<(LogWrite Write, ILogCompletion Completion)> _queue = [];
     private readonly List<(LogWrite Write, ILogCompletion Completion)> _taken = [];
     private int _staged;
@@ -108,8 +108,8 @@ public sealed class BatchWriter
     public bool WantsPreparation => _toPrepare >= PreparedStep;
 
     /// <summary>
-    /// How long the log should be idle before <see cref="Prepare"/> is called in idle mode; infinite if there is no
-    /// such work. Driver only.
+    /// How long the log should be idle before <see cref="Prepare"/> is called in idle mode; infinite if no idle work is
+    /// pending. Driver only.
     /// </summary>
     public TimeSpan IdleTime =>
         _log.Failure is not null ? Timeout.InfiniteTimeSpan
@@ -128,8 +128,8 @@ public sealed class BatchWriter
         ArgumentNullException.ThrowIfNull(write);
         ArgumentNullException.ThrowIfNull(completion);
 
-        // Verify the checksums on the caller's thread, in parallel with the running fsync, because on the driver's it
-        // would delay all writes. The driver rechecks and reports any failure.
+        // Verify the checksums on the caller's thread, in parallel with the running fsync, because verifying on the
+        // driver's thread would delay all writes. The driver rechecks and reports any failure.
         write.VerifyChecksums();
         lock (_gate)
         {
@@ -258,12 +258,12 @@ public sealed class BatchWriter
     }
 
     /// <summary>
-    /// Performs one small step of background work. Call it repeatedly while there is nothing to write, until it returns
-    /// false.
+    /// Performs one small step of background work. While there is nothing to write, call this method repeatedly until
+    /// it returns false.
     /// </summary>
     /// <param name="isIdle">
-    /// Whether there have been no writes for <see cref="IdleTime"/>, in which case a mark is written after the last
-    /// batch.
+    /// Whether there have been no writes for <see cref="IdleTime"/>, in which case a mark
+    /// (<see cref="WriteAheadLog.StageMark()"/>) is written after the last batch.
     /// </param>
     /// <returns>Whether more background work remains.</returns>
     public bool Prepare(bool isIdle)
@@ -376,10 +376,10 @@ public sealed class BatchWriter
                     return true;
             }
         }
-        catch (Exception mistake) when (mistake is ArgumentException or StorageRefusedException)
+        catch (Exception exception) when (exception is ArgumentException or StorageRefusedException)
         {
             Drop();
-            completion.Failed(write, mistake);
+            completion.Failed(write, exception);
             return true;
         }
     }
@@ -387,7 +387,7 @@ public sealed class BatchWriter
     // Clears the slot of a write that has already been completed, so that it isn't completed again after the flush.
     private void Drop() => _taken[_staged] = default;
 
-    // Runs on the thread that called Submit. It drains the queue only once, so that the caller is sure to return.
+    // Runs on the thread that called Submit. Drains the queue only once, so that the caller is guaranteed to return.
     private void StageConcurrently()
     {
         if (!_stagingLock.TryEnter())
@@ -410,10 +410,10 @@ public sealed class BatchWriter
                 }
             }
         }
-        catch (Exception mistake)
-            when (mistake is ArgumentException or StorageRefusedException or StorageFailedException)
+        catch (Exception exception)
+            when (exception is ArgumentException or StorageRefusedException or StorageFailedException)
         {
-            // Leave the write in place. The driver stages it next, gets the same error, and reports it.
+            // Leave the write in place. The driver stages this write next, and reports the same error.
         }
         finally
         {
@@ -443,7 +443,8 @@ public sealed class BatchWriter
             completion?.Durable(write, _token);
         }
 
-        // Hand over the rest only now, to preserve order: one group may have writes in both parts.
+        // Pass the remaining completions to the notifier thread only now, to preserve order: one group may have writes
+        // in both parts.
         if (atOnce < durable.Length)
         {
             _notifier!.Notify(durable[atOnce..], _token);

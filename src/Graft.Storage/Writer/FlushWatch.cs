@@ -9,7 +9,7 @@ public sealed class FlushWatch(TimeProvider time)
 {
     private long _lastTicks = -1;
 
-    /// <summary>Called after each flush on the flushing thread, which it blocks.</summary>
+    /// <summary>Called synchronously on the flushing thread after each flush.</summary>
     public Action<FlushReport>? Told { get; set; }
 
     /// <summary>The duration of the last flush, including its write; null before the first.</summary>

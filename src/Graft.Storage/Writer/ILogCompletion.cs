@@ -1,8 +1,8 @@
 namespace Graft.Storage;
 
 /// <summary>
-/// Receives the outcome of a write. It is called on the writer's threads, for one write of a group at a time. Other
-/// writes wait meanwhile, so record the outcome, submit any follow-up writes, and return quickly.
+/// Receives the outcome of a write. The methods are called on the writer's threads, for one write of a group at a time.
+/// Other writes wait meanwhile, so record the outcome, submit any follow-up writes, and return quickly.
 /// </summary>
 public interface ILogCompletion
 {

@@ -14,7 +14,7 @@ public sealed class LogWriter : IDisposable
     private volatile bool _isStopping;
     private volatile bool _isWaiting;
 
-    // Set while another thread writes in place of ours; see TryWrite.
+    // Set while a caller of TryWrite is writing instead of the writer's thread.
     private volatile bool _isBorrowed;
     private long _borrowed;
     private TimeSpan _wait;
@@ -52,8 +52,8 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Like <see cref="Submit"/>, but does not wake the writer. If it <see cref="IsIdle"/> afterwards, the caller must
-    /// call <see cref="TryWrite"/> or <see cref="Wake"/>.
+    /// Like <see cref="Submit"/>, but does not wake the writer. If <see cref="IsIdle"/> is true afterwards, the caller
+    /// must call <see cref="TryWrite"/> or <see cref="Wake"/>.
     /// </summary>
     /// <param name="write">The write.</param>
     /// <param name="completion">Called exactly once with the outcome.</param>
@@ -61,8 +61,8 @@ public sealed class LogWriter : IDisposable
     {
         _batches.Submit(write, completion);
 
-        // Prevents a lost wake-up: either the caller sees _isWaiting, or the thread, which sets it first, sees the
-        // write.
+        // Prevents a lost wake-up. The writer's thread sets _isWaiting before checking the queue, so either the caller
+        // sees _isWaiting or that thread sees the write.
         Interlocked.MemoryBarrier();
     }
 
@@ -70,7 +70,8 @@ public sealed class LogWriter : IDisposable
     public bool IsIdle => _isWaiting && !_isBorrowed;
 
     /// <summary>
-    /// Writes and flushes the waiting writes on the caller's thread, which avoids the latency of waking the writer's.
+    /// Writes and flushes the waiting writes on the caller's thread, which avoids the latency of waking the writer's
+    /// thread.
     /// </summary>
     /// <returns>
     /// False if the writer's thread or another caller is already working, in which case the waiting writes are picked

@@ -14,8 +14,8 @@ public sealed record LogWriterOptions
     public FlushWatch? Watch { get; init; }
 
     /// <summary>
-    /// A wrapper that invokes the action which runs the completions of durable writes, used when no other write is
-    /// waiting. If null, the action is invoked directly.
+    /// An optional wrapper around the callback that runs the completions of durable writes. The wrapper must invoke the
+    /// callback, and is used only when no other write is waiting. If null, the callback is invoked directly.
     /// </summary>
     public Action<Action>? Tell { get; init; }
 

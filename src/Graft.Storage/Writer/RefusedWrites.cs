@@ -8,14 +8,15 @@ namespace Graft.Storage;
 /// </summary>
 /// <remarks>
 /// <para>
-/// After a write is rejected, later writes of its group are rejected too until it is resubmitted. Otherwise their
-/// entries would leave a gap, and their hard state would be overwritten by the older write. A group that doesn't want
-/// its votes delayed can abandon the rejected writes with <see cref="LogWrite.ReplacesRefused"/>
+/// After a write is rejected, later writes of the same group are also rejected until the first one is resubmitted.
+/// Otherwise their entries would leave a gap, and their hard state would be overwritten by the older write. To avoid
+/// delaying votes, a group can abandon the rejected writes with <see cref="LogWrite.ReplacesRefused"/>
 /// (docs/internals/protocol.md, "A full disk").
 /// </para>
 /// <para>
-/// A compaction may go first if it ends below everything that the rejected writes touch. It doesn't affect them, no
-/// vote or acknowledgement depends on it, and it frees the space that they are waiting for.
+/// A compaction may go first if it ends below everything that the rejected writes touch. Such a compaction doesn't
+/// affect those writes, is not needed for any vote or acknowledgement, and frees the disk space that they are waiting
+/// for.
 /// </para>
 /// <para>Not thread-safe.</para>
 /// </remarks>
@@ -27,8 +28,8 @@ public sealed class RefusedWrites
     public bool IsEmpty => _groups.Count == 0;
 
     /// <summary>
-    /// Returns whether a write must wait for a rejected write of its group. Call this before staging each write.
-    /// Passing the first rejected write, or one that replaces it, unblocks the group.
+    /// Returns whether a write must wait for a rejected write of the same group. Call this method before staging each
+    /// write. Passing the first rejected write, or a replacement for it, unblocks the group.
     /// </summary>
     public bool MustWait(LogWrite write)
     {

@@ -1,14 +1,15 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Tracks how the replicated copy of one database differs from the state that local SQLite processes see. It takes
-/// observations and plans what to send, but performs no I/O.
+/// Tracks how the replicated copy of one database differs from the state that local SQLite processes see. The ledger
+/// receives observations and plans which pages to send, but performs no I/O.
 /// </summary>
 /// <remarks>
 /// <para>
-/// A commit reaches the majority before the application writes its last page. If the writer dies in between, other
-/// SQLite processes continue without that commit and overwrite it. The supervisor is not notified, so it compares
-/// SQLite's shared state with the commit that it let through. Until the commit is visible there, it is <i>open</i>.
+/// A commit is replicated to a majority before the application writes the commit's last page. If the writer dies in
+/// between, other SQLite processes continue without that commit and overwrite its frames. The supervisor is not
+/// notified, and so compares SQLite's shared memory with the last replicated commit. Until the commit is visible there,
+/// it is called <i>open</i>.
 /// </para>
 /// <para>
 /// While a commit is open, the copy can differ from this machine only in that commit's pages, because every other
@@ -16,9 +17,9 @@ namespace Graft.Supervisor;
 /// whether or not the commit was abandoned.
 /// </para>
 /// <para>
-/// Writers outside the run are detected by their frames or by SQLite's commit counter. If one writes in the
-/// milliseconds after a commit was abandoned, its commit can be mistaken for that one, and the copy then lacks its
-/// pages.
+/// Writers outside the run are detected by their frames or by SQLite's commit counter. If an outside writer commits in
+/// the milliseconds after a commit was abandoned, the new commit can be mistaken for the abandoned one, and the copy
+/// then lacks the new commit's pages.
 /// </para>
 /// </remarks>
 internal sealed class CommitLedger
@@ -68,7 +69,7 @@ internal sealed class CommitLedger
 
         if (now.HasFramesOf(_common))
         {
-            // Take the new state, because SQLite may have recovered its shared memory and restarted its change counter.
+            // Take the new state, because SQLite may have recovered the shared memory and restarted the change counter.
             _common = now;
             return HasOpenCommit ? Difference.OpenCommit : Difference.None;
         }
@@ -79,7 +80,8 @@ internal sealed class CommitLedger
             return HasOpenCommit ? Difference.OpenCommit | Difference.Frames : Difference.Frames;
         }
 
-        // The WAL was reset, which does not change the database. We cannot tell whether it contained the open commit.
+        // The WAL was reset, which does not change the database. The old WAL may or may not have contained the open
+        // commit.
         uint changes = unchecked(now.Changes - _common.Changes);
         if (now.Frames == 0 && HasOpenCommit && changes <= 1)
         {
@@ -96,8 +98,8 @@ internal sealed class CommitLedger
     }
 
     /// <summary>
-    /// Plans what to send before the application may write the last page of a transaction. The writer holds SQLite's
-    /// write lock.
+    /// Plans which pages to send before the application may write the last page of a transaction. The writer holds
+    /// SQLite's write lock.
     /// </summary>
     /// <param name="now">The committed state from which the writer started.</param>
     /// <param name="frame">The frame of the last page.</param>
@@ -112,7 +114,7 @@ internal sealed class CommitLedger
     }
 
     /// <summary>
-    /// Plans what to send to make the copy match this machine. The caller must hold SQLite's write lock.
+    /// Plans which pages to send to make the copy match the local database. The caller must hold SQLite's write lock.
     /// </summary>
     internal CommitPlan PlanRepair(in WalState now)
     {
@@ -127,7 +129,7 @@ internal sealed class CommitLedger
     /// <summary>Records a page written by the commit that is being sent.</summary>
     internal void AddSentPage(uint page) => _sentPages.Add(page);
 
-    /// <summary>Records that the majority has the most recent plan.</summary>
+    /// <summary>Records that the pages of the most recent plan have been replicated to a majority.</summary>
     internal void OnReplicated()
     {
         IsCopied = true;
@@ -140,9 +142,9 @@ internal sealed class CommitLedger
     }
 
     /// <summary>
-    /// Returns whether this write repeats the open commit's last page. Before Linux 5.19 a signal interrupts the held
-    /// call, and the application retries it. If another frame was written since, this is a different transaction that
-    /// ends in the same way.
+    /// Returns whether this write repeats the open commit's last page. Before Linux 5.19, a signal interrupts the
+    /// suspended system call, and the application retries the call. If another frame was written since, the write
+    /// belongs to a different transaction that ends with an identical frame header.
     /// </summary>
     internal bool IsRepeated(in WalState now, uint frame, in FrameHeader header) =>
         HasOpenCommit && !_isOpenFollowed && now.HasFramesOf(_common) && frame == _open.Frame && header == _open.Header;
@@ -156,7 +158,8 @@ internal sealed class CommitLedger
     /// <param name="frame">The frame that the application is about to write.</param>
     /// <param name="header">The header of that frame.</param>
     /// <param name="before">
-    /// The header of the preceding frame. A later transaction would have overwritten it with a non-commit frame.
+    /// The header of the preceding frame. A later transaction would have overwritten that frame with a non-commit
+    /// frame.
     /// </param>
     internal bool TakePadding(in WalState now, uint frame, in FrameHeader header, in FrameHeader before)
     {
@@ -183,10 +186,10 @@ internal sealed class CommitLedger
     private CommitPlan Plan(in WalState now, Difference difference, uint frame, uint size)
     {
         bool isAll = difference.HasFlag(Difference.All);
-        bool isGivenBack = !isAll && difference.HasFlag(Difference.OpenCommit);
+        bool isReverted = !isAll && difference.HasFlag(Difference.OpenCommit);
         uint first = difference.HasFlag(Difference.Frames) ? _common.Frames + 1 : now.Frames + 1;
-        uint missing = isGivenBack && _copyPages < now.Pages ? _copyPages + 1 : 0;
-        return new CommitPlan(now, isAll, isGivenBack, missing, first, frame, size);
+        uint missing = isReverted && _copyPages < now.Pages ? _copyPages + 1 : 0;
+        return new CommitPlan(now, isAll, isReverted, missing, first, frame, size);
     }
 
     private readonly record struct Commit(WalState Local, uint Frame, FrameHeader Header, ulong Salt);

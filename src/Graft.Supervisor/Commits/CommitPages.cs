@@ -26,7 +26,8 @@ internal sealed class CommitPages
     }
 
     /// <summary>
-    /// The page that the application is about to write. It belongs to the plan's last frame and is not yet in the WAL.
+    /// The page that the application is about to write. This page belongs to the plan's last frame and is not yet in
+    /// the WAL.
     /// </summary>
     internal Span<byte> HeldPage => _heldPage;
 
@@ -73,11 +74,11 @@ internal sealed class CommitPages
     internal void Write(Span<byte> body)
     {
         PagesMessage.WriteCounts(body, Plan.Size, Count);
-        for (int place = 0; place < Count; place++)
+        for (int index = 0; index < Count; index++)
         {
-            (uint number, uint frame) = _part[place];
-            PagesMessage.WriteNumber(body, place, number);
-            Read(number, frame, PagesMessage.Page(body, place, Count, _files.PageSize));
+            (uint number, uint frame) = _part[index];
+            PagesMessage.WriteNumber(body, index, number);
+            Read(number, frame, PagesMessage.Page(body, index, Count, _files.PageSize));
         }
     }
 

@@ -8,7 +8,7 @@ namespace Graft.Supervisor;
 /// abandoned that commit.
 /// </param>
 /// <param name="MissingFrom">
-/// If not 0, the first of the trailing pages that the copy lacks because the abandoned commit truncated it.
+/// If not 0, the first of the trailing pages that the copy lacks because the abandoned commit truncated the database.
 /// </param>
 /// <param name="FirstFrame">
 /// The first of the frames that are sent next, up to <paramref name="LastFrame"/>. The range may be empty.

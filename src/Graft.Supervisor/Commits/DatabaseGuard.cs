@@ -1,8 +1,8 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Keeps the replicated copy of one database equal to the state that local SQLite processes see. It holds the last
-/// write of each commit until the majority has the pages, and reverts commits that the application abandoned.
+/// Keeps the replicated copy of one database equal to the state that local SQLite processes see. The guard suspends the
+/// last write of each commit until a majority has the pages, and reverts commits that the application abandoned.
 /// Single-threaded.
 /// </summary>
 internal sealed class DatabaseGuard
@@ -14,8 +14,8 @@ internal sealed class DatabaseGuard
     private readonly CommitLedger _ledger;
     private readonly CommitPages _pages;
 
-    // The call of a process that has exited stays queued until it is reached. So the queue may hold several calls, of
-    // which one is still waiting.
+    // The call of a process that has exited is removed only when dequeued. So the queue may hold several calls, of
+    // which only one is still suspended.
     private readonly Queue<HeldWrite> _waiting = new(16);
 
     private Step _step;
@@ -45,7 +45,9 @@ internal sealed class DatabaseGuard
         _node = node;
         if (!files.TryReadState(out WalState start))
         {
-            throw new InvalidOperationException("The database has no shared memory that SQLite has set up.");
+            throw new InvalidOperationException(
+                "SQLite has not initialized the database's shared memory (the -shm file)."
+            );
         }
 
         _ledger = new CommitLedger(start, isCopied);
@@ -174,18 +176,20 @@ internal sealed class DatabaseGuard
 
         if (!_files.TryReadState(out WalState now))
         {
-            // A process died while writing the shared state. The next one recovers it and needs the lock for that.
+            // A process died while writing the shared state. The next SQLite process recovers that state, and needs the
+            // write lock to do so.
             Release();
             return;
         }
 
         Difference difference = _ledger.Observe(now);
 
-        // A writer may be between its last page and making its commit visible, in which case it holds the lock. Trying
-        // the lock immediately could still disturb the next writer, so give an open commit until the next poll.
-        bool isWrong = difference != Difference.None && (difference != Difference.OpenCommit || _isSeenOpen);
+        // A writer may have written the last page but not yet made the commit visible, and then still holds the write
+        // lock. Trying the lock immediately could disturb the next writer, so wait until the next poll before treating
+        // an open commit as abandoned.
+        bool needsRepair = difference != Difference.None && (difference != Difference.OpenCommit || _isSeenOpen);
         _isSeenOpen = difference != Difference.None;
-        if ((isWrong || !_hasMajority) && !_isLocked)
+        if ((needsRepair || !_hasMajority) && !_isLocked)
         {
             _isLocked = _files.TryLock();
         }

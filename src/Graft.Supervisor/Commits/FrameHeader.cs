@@ -7,8 +7,8 @@ namespace Graft.Supervisor;
 /// <param name="Commit">For the last frame of a transaction, the resulting database size in pages. Otherwise 0.</param>
 /// <param name="Salt">The salt, copied from the WAL header.</param>
 /// <param name="Checksum">
-/// The cumulative checksum of all frames up to this one. It and <paramref name="Salt"/> are 0 if SQLite has rewritten a
-/// page within the transaction, because it then fills in these fields after the last page.
+/// The cumulative checksum of all frames up to this one. The checksum and <paramref name="Salt"/> are 0 if SQLite has
+/// rewritten a page within the transaction, because SQLite then fills in these fields after the last page.
 /// </param>
 internal readonly record struct FrameHeader(uint Page, uint Commit, ulong Salt, ulong Checksum)
 {

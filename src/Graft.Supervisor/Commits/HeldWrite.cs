@@ -1,7 +1,10 @@
 namespace Graft.Supervisor;
 
-/// <summary>A call of the program that waits in the kernel: it writes the last page of a transaction.</summary>
-/// <param name="Id">The kernel's identifier of the stopped call.</param>
+/// <summary>
+/// A system call that writes the last page of a transaction, and is suspended in the kernel until the supervisor
+/// responds.
+/// </summary>
+/// <param name="Id">The kernel's identifier of the suspended call.</param>
 /// <param name="Process">The calling thread.</param>
 /// <param name="Address">The address of the page in the caller's memory, or of its <c>iovec</c> array.</param>
 /// <param name="Frame">The WAL frame that the page belongs to.</param>

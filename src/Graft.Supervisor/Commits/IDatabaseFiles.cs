@@ -2,7 +2,7 @@ namespace Graft.Supervisor;
 
 /// <summary>
 /// The local files of one database: the main file, the write-ahead log and the shared memory. Reads past the end of a
-/// file return zeros, because a process may truncate the WAL after its writer has exited.
+/// file return zeros, because another process may truncate the WAL after the writer has exited.
 /// </summary>
 internal interface IDatabaseFiles
 {
@@ -24,16 +24,16 @@ internal interface IDatabaseFiles
     void ReadPage(uint number, Span<byte> page);
 
     /// <summary>
-    /// Tries to acquire SQLite's write lock. While it is held, no process can commit, reset the WAL or recover its
-    /// index.
+    /// Tries to acquire SQLite's write lock. While the lock is held, no process can commit, reset the WAL or recover
+    /// the WAL index.
     /// </summary>
     bool TryLock();
 
     void Unlock();
 
     /// <summary>
-    /// Invalidates a frame, if the WAL file contains it, so that recovery cannot resurrect the commit that starts with
-    /// it.
+    /// Invalidates a frame, so that SQLite's recovery cannot resurrect the commit that starts there. Does nothing if
+    /// the frame is past the end of the WAL file.
     /// </summary>
     void EraseFrame(uint frame);
 }

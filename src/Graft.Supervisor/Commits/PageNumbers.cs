@@ -7,7 +7,7 @@ internal sealed class PageNumbers
 
     internal int Count { get; private set; }
 
-    internal uint this[int place] => _numbers[place];
+    internal uint this[int index] => _numbers[index];
 
     internal void Add(uint page)
     {

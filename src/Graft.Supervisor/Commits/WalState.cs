@@ -6,8 +6,8 @@ namespace Graft.Supervisor;
 /// <param name="Frames">The number of committed frames. Later frames in the file are uncommitted.</param>
 /// <param name="Pages">The database size, in pages.</param>
 /// <param name="Changes">
-/// A counter incremented by each commit. It restarts when SQLite recovers the shared memory from the WAL, so it is
-/// never the sole basis for a decision that could lose a page.
+/// A counter incremented by each commit. The counter restarts when SQLite recovers the shared memory from the WAL, so
+/// it is never the sole basis for a decision that could lose a page.
 /// </param>
 internal readonly record struct WalState(ulong Salt, ulong Checksum, uint Frames, uint Pages, uint Changes)
 {

@@ -57,7 +57,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         _state = (byte*)Linux.Call(SystemCall.Map, 0, 32768, Readable, SharedMapping, _shared);
         if ((nint)_state == -1 || *(uint*)_state != StateVersion)
         {
-            throw new IOException($"{path}-shm has a format that the supervisor doesn't know.");
+            throw new IOException($"{path}-shm has an unsupported format or can't be memory-mapped.");
         }
     }
 
@@ -66,8 +66,8 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     public int PageSize { get; }
 
     /// <summary>
-    /// Whether opening the database in WAL mode modified it. That happens if it is empty, uses another journal mode, or
-    /// has a leftover WAL that is checkpointed into it.
+    /// Whether opening the database in WAL mode modified the main file. That happens if the database is empty, uses
+    /// another journal mode, or has a leftover WAL that gets checkpointed.
     /// </summary>
     internal bool IsChanged { get; }
 
@@ -127,31 +127,32 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     {
         if (Offset(frame) < Linux.Examine(_log).Length)
         {
-            byte* nothing = stackalloc byte[FrameHeader.Size];
-            new Span<byte>(nothing, FrameHeader.Size).Clear();
-            if (Linux.Call(SystemCall.WriteAt, _log, (nint)nothing, FrameHeader.Size, (nint)Offset(frame)) < 0)
+            byte* zeros = stackalloc byte[FrameHeader.Size];
+            new Span<byte>(zeros, FrameHeader.Size).Clear();
+            if (Linux.Call(SystemCall.WriteAt, _log, (nint)zeros, FrameHeader.Size, (nint)Offset(frame)) < 0)
             {
-                throw new IOException($"{Path}-wal can't be written: {Linux.Describe(Linux.Error)}.");
+                throw new IOException($"Could not write {Path}-wal: {Linux.Describe(Linux.Error)}.");
             }
         }
     }
 
     public void Dispose()
     {
-        // The keeper needs the exclusive lock to delete the WAL.
+        // The SQLite connection needs the exclusive lock to delete the WAL.
         SetSharedLock(isLocked: false);
         _keeper.Dispose();
     }
 
     /// <summary>
-    /// Returns whether a file is one of the three. This process must not open those again; see
-    /// <see cref="SqliteKeeper"/>.
+    /// Returns whether a file is the main file, the WAL or the shared memory. This process must not open those files
+    /// again; see <see cref="SqliteKeeper"/>.
     /// </summary>
     internal bool Has(FileIdentity file) => file == Main || file == Log || file == Shared;
 
     /// <summary>
-    /// Returns whether truncating a file to this length would lose committed pages. Legitimately, a checkpoint
-    /// truncates the main file to the size that it has read, and the WAL after resetting it.
+    /// Returns whether truncating a file to this length would lose committed pages. Two truncations are legitimate: a
+    /// checkpoint truncates the main file to the database size that the checkpoint read, and truncates the WAL after a
+    /// reset.
     /// </summary>
     internal bool IsTooShort(FileIdentity file, ulong length)
     {
@@ -166,11 +167,19 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
             : file == Shared && length < SharedMin;
     }
 
-    /// <summary>Whether this is a directory above the database, or the symbolic link that names it.</summary>
+    /// <summary>
+    /// Whether a file is an ancestor directory of the database, or the symbolic link through which the database was
+    /// specified.
+    /// </summary>
     internal bool IsOnPath(FileIdentity file) => _pathParts.Contains(file);
 
-    /// <summary>Opens the main file or the WAL for the program. The caller closes the descriptor.</summary>
-    /// <returns>-1 if that fails, and for the WAL index: closing it would release the supervisor's locks.</returns>
+    /// <summary>
+    /// Opens the main file or the WAL on behalf of the application. The caller closes the descriptor.
+    /// </summary>
+    /// <returns>
+    /// The descriptor, or -1 on failure. Always -1 for the WAL index (the -shm file), because closing that descriptor
+    /// would release the supervisor's locks.
+    /// </returns>
     internal int Reopen(FileIdentity file, int flags)
     {
         if (file == Shared || !IsReopenable)
@@ -192,10 +201,10 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     internal bool IsPageOffset(long offset) =>
         offset >= LogHeader && (offset - LogHeader) % (PageSize + FrameHeader.Size) == FrameHeader.Size;
 
-    /// <summary>Decides what to do with a write to the WAL.</summary>
-    /// <param name="offset">Where the write starts.</param>
-    /// <param name="length">How many bytes it writes.</param>
-    /// <param name="frame">The frame that it starts in.</param>
+    /// <summary>Classifies a write to the WAL.</summary>
+    /// <param name="offset">The file offset at which the write starts.</param>
+    /// <param name="length">The length of the write, in bytes.</param>
+    /// <param name="frame">The frame in which the write starts.</param>
     internal WalWrite Classify(long offset, long length, out uint frame)
     {
         frame = 0;
@@ -226,7 +235,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         }
 
         // SQLite splits a write only at the sector boundary where it syncs (walWriteToLog in wal.c). That boundary is
-        // in the padding: repetitions of a commit frame that the majority already has.
+        // always in the padding, which consists of copies of a commit frame that has already been replicated.
         bool isPadding =
             header.Commit != 0
             && TryReadState(out WalState state)
@@ -259,7 +268,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         }
     }
 
-    // A WAL without commits may have no size, in which case the main file's applies.
+    // Without any commits in the WAL, the shared memory may have no database size. The main file's size then applies.
     private WalState Parse(ReadOnlySpan<byte> from)
     {
         uint pages = BinaryPrimitives.ReadUInt32LittleEndian(from[20..]);
@@ -293,8 +302,9 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         return Linux.Call(SystemCall.FileControl, _shared, SetLock, (nint)(&range)) == 0;
     }
 
-    // SQLite's SHARED lock on the main file, which keeps the database in WAL mode (SHARED_FIRST and SHARED_SIZE in
-    // SQLite's os.h). Unlike the keeper's, this one belongs to the open file description, so it survives Reopen.
+    // Sets SQLite's SHARED lock on the main file, which keeps the database in WAL mode (SHARED_FIRST and SHARED_SIZE in
+    // SQLite's os.h). Unlike the lock of SqliteKeeper, this lock belongs to the open file description, so it survives
+    // when a descriptor from Reopen is closed.
     private bool SetSharedLock(bool isLocked)
     {
         const int SetDescriptionLock = 37;

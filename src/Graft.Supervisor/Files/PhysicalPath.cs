@@ -1,9 +1,12 @@
 namespace Graft.Supervisor;
 
-/// <summary>Resolves a path as the kernel does (path_resolution(7)), and so as the program does.</summary>
+/// <summary>
+/// Resolves a path as the kernel does (path_resolution(7)), so that the result is the file that the application opens.
+/// </summary>
 /// <remarks>
-/// <see cref="Path.GetFullPath(string)"/> and <see cref="File.ResolveLinkTarget"/> remove <c>..</c> from the text of
-/// a path. After a linked directory, that leads to another file than the one that the program opens.
+/// <see cref="Path.GetFullPath(string)"/> and <see cref="File.ResolveLinkTarget"/> remove <c>..</c> from a path
+/// textually. If <c>..</c> follows a symbolic link to a directory, they return a different file than the application
+/// opens.
 /// </remarks>
 internal static class PhysicalPath
 {
@@ -33,7 +36,7 @@ internal static class PhysicalPath
                     resolved =
                         new FileInfo(next).LinkTarget is not { } target ? next
                         : ++links <= LinksMax ? Follow(resolved, target)
-                        : throw new IOException($"{path} can't be opened: it has too many levels of symbolic links.");
+                        : throw new IOException($"Could not open {path}: too many levels of symbolic links.");
                 }
             }
 

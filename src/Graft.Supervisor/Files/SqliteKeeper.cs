@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// A connection that keeps a database in WAL mode: while it's open, no program can choose another journal, and SQLite
-/// never deletes the log or the shared memory.
+/// A connection that keeps a database in WAL mode. While the connection is open, no process can switch to another
+/// journal mode, and SQLite never deletes the WAL or the shared memory.
 /// </summary>
 /// <remarks>
-/// Locks belong to the process, and the kernel drops them when it closes <i>any</i> descriptor of the file. So nothing
-/// in this process may open the database's files and close them again while the program runs. The one
-/// exception is <see cref="DatabaseFiles.Reopen"/>, which has a lock of its own.
+/// POSIX locks belong to the process, and the kernel releases them when the process closes <i>any</i> descriptor of the
+/// file. So nothing in this process may open the database's files and close them again while the application runs. The
+/// one exception is <see cref="DatabaseFiles.Reopen"/>, which is protected by a separate lock.
 /// </remarks>
 internal sealed unsafe partial class SqliteKeeper : IDisposable
 {
@@ -24,7 +24,9 @@ internal sealed unsafe partial class SqliteKeeper : IDisposable
         Check(Open(path, out _connection, ReadWriteCreate, 0));
         if (QueryScalar("PRAGMA journal_mode = WAL") != "wal")
         {
-            throw new IOException($"{path} can't be in WAL mode: {Marshal.PtrToStringUTF8(Message(_connection))}.");
+            throw new IOException(
+                $"Could not switch {path} to WAL mode: {Marshal.PtrToStringUTF8(Message(_connection))}."
+            );
         }
 
         QueryScalar("PRAGMA synchronous = OFF");
@@ -35,7 +37,7 @@ internal sealed unsafe partial class SqliteKeeper : IDisposable
 
     internal int PageSize { get; }
 
-    /// <summary>Closes the connection, which checkpoints the WAL into the main file and deletes it.</summary>
+    /// <summary>Closes the connection, which checkpoints the WAL into the main file and deletes the WAL.</summary>
     public void Dispose()
     {
         _ = Close(_connection);
@@ -46,16 +48,16 @@ internal sealed unsafe partial class SqliteKeeper : IDisposable
     {
         Check(Prepare(_connection, sql, -1, out nint statement, 0));
         int result = Step(statement);
-        string answer = result == Row ? Marshal.PtrToStringUTF8(ColumnText(statement, 0)) ?? "" : "";
+        string value = result == Row ? Marshal.PtrToStringUTF8(ColumnText(statement, 0)) ?? "" : "";
         Check(Complete(statement));
-        return answer;
+        return value;
     }
 
     private void Check(int result)
     {
         if (result != 0)
         {
-            throw new IOException($"{_path} can't be opened: {Marshal.PtrToStringUTF8(Message(_connection))}.");
+            throw new IOException($"Could not open {_path}: {Marshal.PtrToStringUTF8(Message(_connection))}.");
         }
     }
 

@@ -12,6 +12,6 @@ internal enum WalWrite
     /// <summary>The last page of a transaction.</summary>
     Commit,
 
-    /// <summary>A write that SQLite doesn't make. It could commit a transaction unnoticed.</summary>
+    /// <summary>A kind of write that SQLite never performs, and that could commit a transaction unnoticed.</summary>
     Unsupported,
 }

@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The seccomp filter of the user's program and its descendants. It passes the system calls that can write to or
-/// replace a database file to the supervisor. docs/internals/supervisor.md lists them.
+/// The seccomp filter for the application and its child processes. The filter forwards to the supervisor the system
+/// calls that can write to or replace a database file. docs/internals/supervisor.md lists them.
 /// </summary>
 internal sealed unsafe class CallFilter
 {
-    // Constants from seccomp(2) and for its filters.
+    // Constants from seccomp(2) and the layout of struct seccomp_data, plus the offset of the first page in a WAL file.
     private const uint Allow = 0x7FFF0000;
     private const uint Notify = 0x7FC00000;
     private const uint Fail = 0x00050000;
@@ -32,7 +32,8 @@ internal sealed unsafe class CallFilter
         Add(Code.JumpIfAtLeast, NumbersOfX32, 0, 1);
         Return(Fail | Linux.NoSystemCall);
 
-        // These queue writes in memory, where no filter sees them. Programs fall back to ordinary system calls.
+        // Linux AIO and io_uring queue writes in memory, where no filter sees them. When these calls fail, applications
+        // fall back to ordinary system calls.
         SystemCall[] unsupported =
         [
             SystemCall.AsyncSetup,
@@ -114,8 +115,8 @@ internal sealed unsafe class CallFilter
     }
 
     /// <summary>
-    /// Installs the filter on the calling thread, and so on all processes that it starts. Returns the descriptor on
-    /// which intercepted calls arrive.
+    /// Installs the filter on the calling thread. All processes started from that thread inherit the filter. Returns
+    /// the descriptor on which intercepted calls arrive.
     /// </summary>
     internal int Install()
     {
@@ -130,8 +131,8 @@ internal sealed unsafe class CallFilter
             var program = new Program { Length = (ushort)code.Length, Code = start };
             nint listener = Linux.Call(SystemCall.Filter, SetFilter, NewListener | WaitKillable, (nint)(&program));
 
-            // Set no_new_privs only if needed. A privileged supervisor can leave it unset, so that sudo and the like
-            // keep working in the application.
+            // Set no_new_privs only if needed. A privileged supervisor can leave the flag unset, so that sudo and other
+            // setuid programs keep working in the application.
             if (listener < 0 && Linux.Error == Linux.AccessDenied)
             {
                 Linux.Call(SystemCall.ProcessControl, NoNewPrivileges, 1);
@@ -147,13 +148,16 @@ internal sealed unsafe class CallFilter
             return listener >= 0
                 ? (int)listener
                 : throw new IOException(
-                    $"The kernel doesn't let the supervisor watch the program's writes: {Linux.Describe(Linux.Error)}. "
-                        + "It takes Linux 5.5 or newer, and a container that allows seccomp notifications."
+                    "Could not install the seccomp filter that intercepts the application's writes: "
+                        + $"{Linux.Describe(Linux.Error)}. "
+                        + "graft run requires Linux 5.5 or later, and a container must allow seccomp user "
+                        + "notifications."
                 );
         }
     }
 
-    // On other descriptors than the watched ones, the length decides: this call has no offset.
+    // write(2) has no offset argument. On a descriptor outside WatchedDescriptors, intercept the call if the length
+    // equals a page size.
     private void AddWrite(uint[] pageSizes)
     {
         AllowFrameHeader();
@@ -167,8 +171,10 @@ internal sealed unsafe class CallFilter
         Return(Allow);
     }
 
-    // On other descriptors than the watched ones, the offset decides, and the length unless it's in the program's
-    // memory. Frame n of the WAL begins at 32 + (n - 1) * (24 + page), and its page lies 24 bytes later.
+    // On a descriptor outside WatchedDescriptors, intercept the call if the offset is that of a WAL page and the length
+    // equals the page size. The length of a vectored write is in the application's memory, which the filter can't read,
+    // so only the offset is checked. Frame n of the WAL begins at 32 + (n - 1) * (24 + page size), and the page starts
+    // 24 bytes later.
     private void AddWriteAt(uint[] pageSizes, bool isVector)
     {
         if (!isVector)
@@ -224,7 +230,7 @@ internal sealed unsafe class CallFilter
         AddIfWatched(4);
     }
 
-    // Requests that take an argument (_IOC_WRITE) can clone, swap or zero extents.
+    // ioctl requests that take an argument (_IOC_WRITE) can clone, swap or zero extents.
     private void AddControl()
     {
         const uint TakesArgument = 0x40000000;
@@ -233,7 +239,7 @@ internal sealed unsafe class CallFilter
         AddIfWatched(0);
     }
 
-    // F_DUPFD and F_DUPFD_CLOEXEC.
+    // Intercepts the fcntl commands F_DUPFD (0) and F_DUPFD_CLOEXEC (1030).
     private void AddFileControl()
     {
         LoadArgument(1);
@@ -252,12 +258,12 @@ internal sealed unsafe class CallFilter
         Return(Notify);
     }
 
-    private void AddOpen(int flags, uint answer)
+    private void AddOpen(int flags, uint action)
     {
         LoadArgument(flags);
         AllowUnlessFlag(Linux.Truncate | Linux.WriteOnly | Linux.ReadWrite);
         Add(Code.And, Linux.CreateNew);
-        Unless(Linux.CreateNew, answer);
+        Unless(Linux.CreateNew, action);
         Return(Allow);
     }
 
@@ -292,23 +298,23 @@ internal sealed unsafe class CallFilter
         _code[jump] = _code[jump] with { No = checked((byte)(_code.Count - jump - 1)) };
     }
 
-    private void If(uint value, uint answer)
+    private void If(uint value, uint action)
     {
         Add(Code.JumpIfEqual, value, 0, 1);
-        Return(answer);
+        Return(action);
     }
 
-    private void Unless(uint value, uint answer)
+    private void Unless(uint value, uint action)
     {
         Add(Code.JumpIfEqual, value, 1, 0);
-        Return(answer);
+        Return(action);
     }
 
-    private void Return(uint answer) => Add(Code.Return, answer);
+    private void Return(uint action) => Add(Code.Return, action);
 
     private void Load(int offset) => Add(Code.LoadWord, (uint)offset);
 
-    private void LoadArgument(int place, bool isHigh = false) => Load(16 + (8 * place) + (isHigh ? 4 : 0));
+    private void LoadArgument(int index, bool isHigh = false) => Load(16 + (8 * index) + (isHigh ? 4 : 0));
 
     private void Add(Code code, uint value, byte yes = 0, byte no = 0) =>
         _code.Add(

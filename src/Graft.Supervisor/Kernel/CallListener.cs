@@ -47,11 +47,11 @@ internal sealed unsafe class CallListener : IHeldWrites
 
     /// <summary>
     /// Completes a call that opens a file by returning a duplicate of one of the supervisor's descriptors. Returns
-    /// false if that fails, as it does before Linux 5.9 (SECCOMP_IOCTL_NOTIF_ADDFD in seccomp_unotify(2)).
+    /// false on failure, and always before Linux 5.9 (SECCOMP_IOCTL_NOTIF_ADDFD in seccomp_unotify(2)).
     /// </summary>
     /// <param name="id">The call.</param>
     /// <param name="source">The supervisor's descriptor.</param>
-    /// <param name="target">The number that the caller gets; 0 for its lowest free one.</param>
+    /// <param name="target">The descriptor number that the caller gets, or 0 for the lowest free number.</param>
     /// <param name="openFlags">The flags of the call.</param>
     internal bool TryReturnDescriptor(ulong id, int source, int target, int openFlags)
     {
@@ -112,10 +112,10 @@ internal sealed unsafe class CallListener : IHeldWrites
             return TryReadMemory(write.Process, write.Address, page);
         }
 
-        fixed (Piece* there = _vectors)
+        fixed (Piece* remote = _vectors)
         {
             return TryReadVectors(write.Process, write.Address, write.Vectors)
-                && TryGather(write.Process, there, write.Vectors, page);
+                && TryGather(write.Process, remote, write.Vectors, page);
         }
     }
 
@@ -125,21 +125,22 @@ internal sealed unsafe class CallListener : IHeldWrites
 
     internal static bool TryReadMemory(int process, ulong address, Span<byte> to)
     {
-        var there = new Piece { Start = unchecked((nint)address), Length = to.Length };
-        return TryGather(process, &there, 1, to);
+        var remote = new Piece { Start = unchecked((nint)address), Length = to.Length };
+        return TryGather(process, &remote, 1, to);
     }
 
-    private static bool TryGather(int process, Piece* there, int count, Span<byte> to)
+    private static bool TryGather(int process, Piece* remote, int count, Span<byte> to)
     {
         fixed (byte* start = to)
         {
-            var here = new Piece { Start = (nint)start, Length = to.Length };
-            return Linux.Call(SystemCall.ReadMemory, process, (nint)(&here), 1, (nint)there, count) == to.Length;
+            var local = new Piece { Start = (nint)start, Length = to.Length };
+            return Linux.Call(SystemCall.ReadMemory, process, (nint)(&local), 1, (nint)remote, count) == to.Length;
         }
     }
 
-    // The kernel marks the call as answered, and then waits interruptibly for the caller to take the descriptor
-    // (seccomp_notify_addfd in kernel/seccomp.c). After a signal in between, the program's open would return 0.
+    // The kernel marks the call as completed, and then waits interruptibly for the caller to take the descriptor
+    // (seccomp_notify_addfd in kernel/seccomp.c). If a signal interrupted that wait, the application's open call would
+    // return 0.
     private nint AddWithSignalsBlocked(DescriptorRequest* request, out int error)
     {
         const int SetMask = 2;

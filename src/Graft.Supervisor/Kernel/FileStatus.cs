@@ -27,7 +27,9 @@ internal readonly struct FileStatus
     [FieldOffset(104)]
     private readonly long _changedSeconds;
 
-    /// <summary>When its contents or name last changed (ctime). Unlike mtime, a program can't set it.</summary>
+    /// <summary>
+    /// When the file's contents or name last changed (ctime). Unlike mtime, an application can't set this time.
+    /// </summary>
     internal DateTimeOffset Changed => DateTimeOffset.FromUnixTimeSeconds(_changedSeconds);
 
     internal FileKind Kind => (FileKind)(_mode >> 12);

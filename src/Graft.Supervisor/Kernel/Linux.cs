@@ -56,7 +56,7 @@ internal static unsafe partial class Linux
         nint file = Call(SystemCall.OpenAt, WorkingDirectory, text, flags | CloseOnExecute, Mode);
         int error = Error;
         Marshal.FreeCoTaskMem(text);
-        return file >= 0 ? (int)file : throw new IOException($"{path} can't be opened: {Describe(error)}.");
+        return file >= 0 ? (int)file : throw new IOException($"Could not open {path}: {Describe(error)}.");
     }
 
     /// <summary>Fills the buffer from an offset, using zeros past the end of the file.</summary>
@@ -64,7 +64,7 @@ internal static unsafe partial class Linux
     {
         if (!TryRead(file, to, offset))
         {
-            throw new IOException($"A file of the database can't be read: {Describe(Error)}.");
+            throw new IOException($"Could not read a database file: {Describe(Error)}.");
         }
     }
 
@@ -145,7 +145,7 @@ internal static unsafe partial class Linux
         FileStatus status = default;
         return Call(SystemCall.FileStatus, file, (nint)(&status)) == 0
             ? status
-            : throw new IOException($"A file can't be examined: {Describe(Error)}.");
+            : throw new IOException($"Could not get the status of a file (fstat): {Describe(Error)}.");
     }
 
     /// <summary>Returns whether this user may enter a directory, given a descriptor that another user opened.</summary>
@@ -182,9 +182,9 @@ internal static unsafe partial class Linux
     internal static void EndBy(int signal)
     {
         const int MaskSize = 8;
-        byte* asUsual = stackalloc byte[32];
-        new Span<byte>(asUsual, 32).Clear();
-        Call(SystemCall.SignalAction, signal, (nint)asUsual, 0, MaskSize);
+        byte* defaultAction = stackalloc byte[32];
+        new Span<byte>(defaultAction, 32).Clear();
+        Call(SystemCall.SignalAction, signal, (nint)defaultAction, 0, MaskSize);
         Call(SystemCall.Kill, Environment.ProcessId, signal);
     }
 

@@ -122,7 +122,10 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         _input.AsSpan(MessageHeader.Size, _received).CopyTo(_input);
         if (message.Length != 0)
         {
-            throw new IOException($"The node sent a message of kind {message.Kind} with {message.Length} bytes.");
+            throw new IOException(
+                $"Protocol error: the node sent a message of kind {message.Kind} with an unexpected body of "
+                    + $"{message.Length} bytes."
+            );
         }
 
         return true;
@@ -163,8 +166,8 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     }
 
     /// <summary>Sends a finding. Returns false if the send buffer is full.</summary>
-    internal bool TrySendFound(Finding what, string text) =>
-        SendBody(SupervisorMessage.Found, (ulong)what, Encoding.UTF8.GetBytes(text));
+    internal bool TrySendFound(Finding finding, string text) =>
+        SendBody(SupervisorMessage.Found, (ulong)finding, Encoding.UTF8.GetBytes(text));
 
     internal void SendEnded(int exitCode) => SendBody(SupervisorMessage.Ended, (ulong)exitCode, []);
 
@@ -180,13 +183,13 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
 
     private bool SendBody(SupervisorMessage kind, ulong number, ReadOnlySpan<byte> content)
     {
-        bool hasRoom = TryReserve(content.Length, out Span<byte> body);
-        if (hasRoom)
+        bool isReserved = TryReserve(content.Length, out Span<byte> body);
+        if (isReserved)
         {
             content.CopyTo(body);
             Send(new MessageHeader(content.Length, (byte)kind, 0, 0, number));
         }
 
-        return hasRoom;
+        return isReserved;
     }
 }

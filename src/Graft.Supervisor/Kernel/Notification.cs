@@ -8,7 +8,7 @@ internal struct Notification
 {
     internal ulong Id;
 
-    /// <summary>The id of the calling thread, which also locates its files and memory.</summary>
+    /// <summary>The id of the calling thread, which also gives access to the caller's files and memory.</summary>
     internal int Process;
     internal uint Flags;
     internal int Number;

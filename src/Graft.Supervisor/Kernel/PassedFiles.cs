@@ -14,7 +14,7 @@ internal static unsafe class PassedFiles
     private const int ControlSize = HeaderSize + (CountMax * sizeof(int));
 
     /// <summary>
-    /// Sends bytes, with the descriptors attached to the first. Returns the number of bytes sent, or -1.
+    /// Sends bytes, with the descriptors attached to the first byte. Returns the number of bytes sent, or -1.
     /// </summary>
     internal static nint Send(int socket, ReadOnlySpan<byte> bytes, ReadOnlySpan<int> files)
     {
@@ -58,13 +58,13 @@ internal static unsafe class PassedFiles
         fixed (byte* start = bytes)
         {
             var piece = new Piece { Start = start, Length = bytes.Length };
-            int room = HeaderSize + (files.Length * sizeof(int));
+            int controlLength = HeaderSize + (files.Length * sizeof(int));
             var message = new Message
             {
                 Pieces = &piece,
                 Count = 1,
                 Control = control,
-                ControlLength = room,
+                ControlLength = controlLength,
             };
             nint received = Linux.Call(SystemCall.ReceiveMessage, socket, (nint)(&message), flags | CloseOnExecute);
             if (received > 0 && message.ControlLength >= HeaderSize)

@@ -10,8 +10,8 @@ internal static unsafe class TimeSlice
     private const uint OrdinaryPolicy = 0;
 
     /// <summary>
-    /// Requests short time slices for this thread. When woken, it then runs before threads with longer slices, without
-    /// getting more CPU time overall. This needs no privileges. Linux before 6.12 ignores it.
+    /// Requests short time slices for this thread. When woken, the thread then runs before threads with longer slices,
+    /// without getting more CPU time overall. The request needs no privileges, and is ignored before Linux 6.12.
     /// </summary>
     /// <remarks>See <c>sched_runtime</c> in sched_setattr(2), and Documentation/scheduler/sched-eevdf.rst.</remarks>
     internal static void Shorten()
@@ -27,7 +27,7 @@ internal static unsafe class TimeSlice
         }
     }
 
-    // The kernel's struct sched_attr, in its original size.
+    // The original 48-byte version of the kernel's struct sched_attr.
     [StructLayout(LayoutKind.Explicit, Size = 48)]
     private struct Scheduling
     {

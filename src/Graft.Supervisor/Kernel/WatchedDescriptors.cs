@@ -1,10 +1,12 @@
 namespace Graft.Supervisor;
 
-/// <summary>The descriptor numbers that a program gets when it opens a database file for writing.</summary>
+/// <summary>
+/// The range of descriptor numbers that the application gets when opening a database file for writing.
+/// </summary>
 /// <remarks>
-/// A seccomp filter sees only a descriptor's number. Stopping every write would slow down sockets and other files, so
-/// the supervisor opens database files for the program, under numbers that the filter recognizes. The range ends at
-/// the default limit for open files.
+/// A seccomp filter sees only a descriptor's number. Intercepting every write would slow down sockets and other files,
+/// so the supervisor opens database files on behalf of the application, under numbers that the filter recognizes. The
+/// range ends at the default limit for open files.
 /// </remarks>
 internal static class WatchedDescriptors
 {
@@ -16,8 +18,9 @@ internal static class WatchedDescriptors
     /// <summary>Finds a number in the range that a process doesn't use. Returns false if none is safe to use.</summary>
     internal static bool TryFindFree(int process, out int descriptor)
     {
-        // Installing a descriptor replaces one with the same number, which another thread may open meanwhile. Linux
-        // assigns the lowest free number, so that is ruled out while numbers far below the range are free.
+        // Installing a descriptor replaces any descriptor with the same number, which another thread might open in the
+        // meantime. Linux assigns the lowest free number, so that race can't happen while numbers far below the range
+        // are free.
         descriptor = First + Count - 1;
         if (!IsFree(process, First - Count) || !IsFree(process, First - 1))
         {

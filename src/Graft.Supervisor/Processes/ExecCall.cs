@@ -4,11 +4,12 @@ using System.Runtime.InteropServices;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The client side of <c>graft exec</c>. It hands over its command and acts as the command's proxy until that exits.
+/// The client side of <c>graft exec</c>. Sends the command to the supervisor, and acts as the command's proxy until the
+/// command exits.
 /// </summary>
 internal sealed class ExecCall : IDisposable
 {
-    // The SIGTSTP from Ctrl+Z cannot stop a command in its own session, so we send SIGSTOP instead.
+    // The command runs in a separate session, where the SIGTSTP from Ctrl+Z cannot stop it, so we send SIGSTOP instead.
     private const byte TerminalStop = 20;
     private const byte Stop = 19;
 
@@ -27,23 +28,23 @@ internal sealed class ExecCall : IDisposable
     /// <summary>
     /// Runs the command that follows this process's first <c>--</c> argument alongside the application.
     /// </summary>
-    /// <exception cref="IOException">The application was stopped, and the command with it.</exception>
+    /// <exception cref="IOException">The application was stopped, which also stopped the command.</exception>
     internal ExecReply Run()
     {
-        byte[] answer = Receive(1);
+        byte[] response = Receive(1);
         PosixSignalRegistration[] signals = [];
-        if (answer is [(byte)ExecOutcome.Asked])
+        if (response is [(byte)ExecOutcome.Asked])
         {
             ExecRequest.Send(_node);
             signals = [.. Signals.Select(ForwardSignal)];
-            answer = [];
+            response = [];
         }
 
-        var reply = ExecReply.Decode([.. answer, .. Receive(int.MaxValue)]);
+        var reply = ExecReply.Decode([.. response, .. Receive(int.MaxValue)]);
         Array.ForEach(signals, static each => each.Dispose());
         if (reply.ExitCode == 128 + _passed)
         {
-            // Die from the same signal, because a shell continues its loop unless Ctrl+C has killed this process too.
+            // Exit with the same signal, because a shell continues a loop unless Ctrl+C has killed this process too.
             Linux.EndBy(_passed);
         }
 
@@ -81,7 +82,7 @@ internal sealed class ExecCall : IDisposable
             {
                 _node.Send([sent]);
             }
-            catch (Exception over) when (over is SocketException or ObjectDisposedException)
+            catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
             {
                 // The command has just exited.
             }

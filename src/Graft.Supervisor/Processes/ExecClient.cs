@@ -24,8 +24,9 @@ internal sealed class ExecClient(Socket connection) : IDisposable
         if (user != own && user != Root)
         {
             throw new IOException(
-                $"The program runs as {name}. Only {name}{(own == Root ? "" : " and root")} may run commands beside it:"
-                    + $" type sudo -u {name} in front of the same line."
+                $"Permission denied: the application runs as {name}, so only "
+                    + $"{name}{(own == Root ? "" : " and root")} can use graft exec."
+                    + $" Run the same command with sudo -u {name}."
             );
         }
 
@@ -34,7 +35,10 @@ internal sealed class ExecClient(Socket connection) : IDisposable
         if (!Linux.MayEnter(launch.Directory))
         {
             launch.Dispose();
-            throw new IOException($"It runs as {name}, who may not enter this directory. Type it in the program's.");
+            throw new IOException(
+                $"The command runs as {name}, who can't access the current directory. "
+                    + "Run graft exec from the application's directory."
+            );
         }
 
         return user == own
@@ -53,9 +57,9 @@ internal sealed class ExecClient(Socket connection) : IDisposable
         Span<byte> next = stackalloc byte[1];
         try
         {
-            bool isThere = connection.Receive(next) > 0;
+            bool isConnected = connection.Receive(next) > 0;
             signal = next[0];
-            return isThere;
+            return isConnected;
         }
         catch (SocketException)
         {
@@ -72,7 +76,7 @@ internal sealed class ExecClient(Socket connection) : IDisposable
             connection.Send(reply.Encode());
             connection.Shutdown(SocketShutdown.Both);
         }
-        catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
             // The client has disconnected.
         }

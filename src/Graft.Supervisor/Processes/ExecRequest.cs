@@ -9,20 +9,20 @@ namespace Graft.Supervisor;
 /// </summary>
 /// <remarks>
 /// The files' identities are sent first. Closing any descriptor of a database would release the supervisor's locks, so
-/// it must never receive one.
+/// the supervisor must never receive such a descriptor.
 /// </remarks>
 internal static class ExecRequest
 {
     private const int FileCount = 3;
 
-    // More than Linux accepts for a new process, unless its stack is unlimited.
+    // More than Linux accepts for the arguments or environment of a new process, unless the stack size is unlimited.
     private const int TextMax = 64 << 20;
 
     /// <summary>Sends this process's command, with its stdin, stdout, stderr and working directory.</summary>
     internal static void Send(Socket to)
     {
-        byte[] typed = File.ReadAllBytes("/proc/self/cmdline");
-        byte[] command = typed[(typed.AsSpan().IndexOf("\0--\0"u8) + 4)..];
+        byte[] commandLine = File.ReadAllBytes("/proc/self/cmdline");
+        byte[] command = commandLine[(commandLine.AsSpan().IndexOf("\0--\0"u8) + 4)..];
         byte[] variables = File.ReadAllBytes("/proc/self/environ");
         int[] files = [FindFile(0), FindFile(1), FindFile(2), Linux.Open(".", Linux.PathOnly)];
         var head = new Head
@@ -56,23 +56,26 @@ internal static class ExecRequest
         Fill(from, MemoryMarshal.AsBytes(new Span<Head>(ref head)));
         if (head is not { CommandLength: > 0 and < TextMax, VariablesLength: >= 0 and < TextMax })
         {
-            throw new IOException("There is no command behind --.");
+            throw new IOException("Missing command. Put it after --.");
         }
 
         byte[] command = new byte[head.CommandLength];
         byte[] variables = new byte[head.VariablesLength];
         Fill(from, command);
         Fill(from, variables);
-        Refuse("input", findDatabase(head.Input));
-        Refuse("output", findDatabase(head.Output));
-        Refuse("error output", findDatabase(head.Errors));
+        Refuse("stdin", findDatabase(head.Input));
+        Refuse("stdout", findDatabase(head.Output));
+        Refuse("stderr", findDatabase(head.Errors));
         int[] files = new int[PassedFiles.CountMax];
         nint received = PassedFiles.Receive((int)from.Handle, new byte[1], files, flags: 0);
         var launch = new Launch(Launch.Split(command), Launch.Split(variables), files[^1], files[..FileCount]);
         if (received <= 0 || files.Contains(-1))
         {
             launch.Dispose();
-            throw new IOException("Its open files didn't arrive. The supervisor may have too many open (LimitNOFILE).");
+            throw new IOException(
+                "The supervisor did not receive the command's file descriptors, and may have reached its limit for "
+                    + "open files (LimitNOFILE)."
+            );
         }
 
         return launch;
@@ -80,11 +83,13 @@ internal static class ExecRequest
 
     // A closed standard descriptor may have been reused by the runtime, whose own files are close-on-exec. Use
     // /dev/null in that case.
-    private static int FindFile(int place)
+    private static int FindFile(int descriptor)
     {
         const int GetFlags = 1;
         const int ReadWrite = 2;
-        return Linux.Call(SystemCall.FileControl, place, GetFlags) == 0 ? place : Linux.Open("/dev/null", ReadWrite);
+        return Linux.Call(SystemCall.FileControl, descriptor, GetFlags) == 0
+            ? descriptor
+            : Linux.Open("/dev/null", ReadWrite);
     }
 
     private static void Fill(Socket from, Span<byte> to)
@@ -92,16 +97,20 @@ internal static class ExecRequest
         while (!to.IsEmpty)
         {
             int received = from.Receive(to);
-            to = received > 0 ? to[received..] : throw new IOException("The process that was typed has ended.");
+            to =
+                received > 0
+                    ? to[received..]
+                    : throw new IOException("The graft exec process disconnected before sending the whole command.");
         }
     }
 
-    private static void Refuse(string place, string? database)
+    private static void Refuse(string stream, string? database)
     {
         if (database is not null)
         {
             throw new IOException(
-                $"Its {place} is a file of the database {database}, which only SQLite may open. Use another file."
+                $"The command's {stream} is redirected to a file of the database {database}, which only SQLite may "
+                    + "open. Use another file."
             );
         }
     }

@@ -3,7 +3,7 @@ using System.Text;
 namespace Graft.Supervisor;
 
 /// <summary>The parameters for starting a process, as raw bytes that need not be valid text.</summary>
-/// <param name="Arguments">The arguments. The first is the executable as the user typed it.</param>
+/// <param name="Arguments">The arguments. The first is the executable, as specified by the user.</param>
 /// <param name="Variables">The environment variables.</param>
 /// <param name="Directory">A descriptor of the working directory, or -1 to use the supervisor's.</param>
 /// <param name="Files">
@@ -14,7 +14,8 @@ internal sealed record Launch(byte[][] Arguments, byte[][] Variables, int Direct
     private const byte Slash = (byte)'/';
 
     /// <summary>
-    /// Whether this is a command that runs alongside the application, with its own terminal if it has one.
+    /// Whether this is a <c>graft exec</c> command, which runs alongside the application with the standard streams of
+    /// the <c>graft exec</c> process.
     /// </summary>
     internal bool IsExecCommand => Files.Length > 0;
 
@@ -70,7 +71,7 @@ internal sealed record Launch(byte[][] Arguments, byte[][] Variables, int Direct
     {
         string name = Encoding.UTF8.GetString(Arguments[0]);
         return error == Linux.NoEntry && !name.Contains('/', StringComparison.Ordinal)
-            ? $"{name} is in none of the folders of PATH: {Encoding.UTF8.GetString(FindFolders())}"
+            ? $"{name}: command not found in PATH ({Encoding.UTF8.GetString(FindFolders())})"
             : $"{name}: {Linux.Describe(error)}";
     }
 

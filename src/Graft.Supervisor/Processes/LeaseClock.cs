@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Ends the run when its lease expires. It has its own thread, so a stalled node or disk cannot delay that.
+/// Terminates the run when the lease expires. The clock has a dedicated thread, so a stalled node or disk cannot delay
+/// the termination.
 /// </summary>
 internal sealed unsafe class LeaseClock
 {
@@ -34,7 +35,7 @@ internal sealed unsafe class LeaseClock
     /// <summary>Extends the lease to the given <see cref="Stopwatch"/> timestamp. Never shortens it.</summary>
     internal void Extend(long timestamp)
     {
-        // The machine may have been suspended after the node sent this, while another machine took over. So newly
+        // The machine may have been suspended after the node sent this lease, while another machine took over. So newly
         // observed suspend time applies only from the next message on.
         long until = timestamp + _sleep;
         _sleep = _readSleep();

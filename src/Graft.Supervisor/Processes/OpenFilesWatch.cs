@@ -4,14 +4,14 @@ namespace Graft.Supervisor;
 
 /// <summary>
 /// Scans the files that are open for writing every few seconds, to warn about outside writers of the run's databases
-/// and about application files that are not replicated. It runs on its own thread and allocates almost nothing, so that
-/// it does not delay commits.
+/// and about application files that are not replicated. The scan runs on a dedicated thread and allocates almost
+/// nothing, to avoid delaying commits.
 /// </summary>
 internal sealed class OpenFilesWatch
 {
     private const int PauseMilliseconds = 5000;
 
-    // The limit per kind of finding. More would not be read.
+    // The maximum number of findings of each kind. An operator would not read more.
     private const int ReportsMax = 20;
 
     private readonly DatabaseFiles[] _databases;
@@ -182,12 +182,12 @@ internal sealed class OpenFilesWatch
         return false;
     }
 
-    private void Report(Finding what, string text)
+    private void Report(Finding kind, string text)
     {
-        if (!_reported.Contains((what, text)) && _reported.Count(told => told.What == what) < ReportsMax)
+        if (!_reported.Contains((kind, text)) && _reported.Count(earlier => earlier.What == kind) < ReportsMax)
         {
-            _reported.Add((what, text));
-            _found.Enqueue((what, text));
+            _reported.Add((kind, text));
+            _found.Enqueue((kind, text));
             _wake();
         }
     }

@@ -40,8 +40,8 @@ internal sealed class ProcessTree
     /// <summary>Kills all descendants, including any that they start in the meantime.</summary>
     internal static void End()
     {
-        long patience = Stopwatch.GetTimestamp() + (2 * Stopwatch.Frequency);
-        while (Signal(Linux.Kill) > 0 && Stopwatch.GetTimestamp() < patience)
+        long deadline = Stopwatch.GetTimestamp() + (2 * Stopwatch.Frequency);
+        while (Signal(Linux.Kill) > 0 && Stopwatch.GetTimestamp() < deadline)
         {
             Thread.Sleep(1);
         }

@@ -5,12 +5,12 @@ internal static class ProgramVariables
 {
     /// <summary>
     /// Merges the environments. The invoker's variables take precedence, as in <c>NAME=value graft exec</c>, and
-    /// variables that only the application has, such as its service settings, are added. User-specific variables come
-    /// from the application, or its files would end up in root's home.
+    /// variables that only the application has, such as service settings, are added. User-specific variables come from
+    /// the application, or the command's files would end up in root's home directory.
     /// </summary>
-    internal static byte[][] Join(byte[][] typed, byte[][] program)
+    internal static byte[][] Join(byte[][] invoker, byte[][] program)
     {
-        byte[][] kept = [.. typed.Where(static variable => !IsOfUser(variable))];
+        byte[][] kept = [.. invoker.Where(static variable => !IsOfUser(variable))];
         return
         [
             .. kept,

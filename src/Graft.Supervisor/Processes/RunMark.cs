@@ -5,9 +5,9 @@ using System.Text;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// A marker that every process of a run carries, so that the next run can find survivors. It is stored in RLIMIT_RSS,
-/// which Linux passes to all descendants but does not enforce. Unlike an environment variable, it survives an
-/// application that clears or overwrites its environment.
+/// A marker that every process of a run carries, so that the next run can find survivors. The marker is stored in
+/// RLIMIT_RSS, which Linux passes to all descendants but does not enforce. Unlike an environment variable, the limit
+/// survives when an application clears or overwrites its environment.
 /// </summary>
 internal sealed unsafe class RunMark
 {
@@ -25,7 +25,7 @@ internal sealed unsafe class RunMark
     private static ReadOnlySpan<byte> LineOfLimits => "Max resident set"u8;
 
     /// <summary>
-    /// Marks this process and all that it starts. Returns false if an administrator has already set that limit.
+    /// Marks this process and all future descendants. Returns false if an administrator has already set RLIMIT_RSS.
     /// </summary>
     internal bool TryApply()
     {

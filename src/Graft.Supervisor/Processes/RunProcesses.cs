@@ -4,8 +4,8 @@ namespace Graft.Supervisor;
 
 /// <summary>Starts a run's processes under the seccomp filter and reaps all of them.</summary>
 /// <remarks>
-/// A filter applies to a thread and to all threads and processes that it starts. So one dedicated thread installs the
-/// filter and afterwards only starts processes.
+/// A seccomp filter applies to the installing thread and to all threads and processes started from there. So one
+/// dedicated thread installs the filter and afterwards only starts processes.
 /// </remarks>
 internal sealed unsafe class RunProcesses : IDisposable
 {
@@ -54,7 +54,7 @@ internal sealed unsafe class RunProcesses : IDisposable
         return _refusal is null ? _listener : throw _refusal;
     }
 
-    /// <summary>Starts the application. Intercepted calls must already be being handled.</summary>
+    /// <summary>Starts the application. The supervisor must already be handling intercepted calls.</summary>
     internal void Begin(Launch program)
     {
         lock (_lock)
@@ -117,7 +117,7 @@ internal sealed unsafe class RunProcesses : IDisposable
     private void StartNext(StartedProcess process, Launch launch)
     {
         int id = 0;
-        string? failure = "The program has ended.";
+        string? failure = "The application has exited.";
         int exitCode = StartedProcess.NotStarted;
         if (_isStarting)
         {
@@ -200,8 +200,8 @@ internal sealed unsafe class RunProcesses : IDisposable
         }
     }
 
-    // Waits for another start after there were no children at the given start count. Returns true if there will be
-    // none.
+    // Called when no child processes were left after the given number of starts. Waits for the next start, and returns
+    // true if there will be none.
     private bool WaitForStart(int starts)
     {
         lock (_lock)

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Starts a process from the calling thread, so that it inherits that thread's filter. This avoids a second .NET
-/// runtime, whose startup would delay the application.
+/// Starts a process from the calling thread, so that the process inherits that thread's seccomp filter. This avoids a
+/// second .NET runtime, whose startup would delay the application.
 /// </summary>
 internal static unsafe partial class Spawner
 {
@@ -31,7 +31,7 @@ internal static unsafe partial class Spawner
             error = StartFirst(programs, attributes, actions, arguments, variables, out id);
         }
 
-        // The working directory is process-wide. Changing it is safe, because the supervisor's own paths are absolute.
+        // The working directory is process-wide, but is safe to change because the supervisor's own paths are absolute.
         if (launch.Directory >= 0)
         {
             fixed (byte* root = "/"u8)
@@ -95,15 +95,15 @@ internal static unsafe partial class Spawner
         int error = InitializeAttributes(attributes) | InitializeActions(actions) | SetMask(attributes, signals);
         signals[0] = launch.IsExecCommand ? All : BrokenPipe;
 
-        // An exec command gets a new session, because in that of graft run it could not read from the terminal of graft
-        // exec.
+        // An exec command gets a new session. In the session of graft run, the command could not read from the terminal
+        // of graft exec.
         short session = launch.IsExecCommand ? NewSession : (short)0;
         error |=
             SetDefaults(attributes, signals)
             | SetFlags(attributes, (short)(SetDefaultSignals | SetSignalMask | session));
-        for (int place = 0; place < launch.Files.Length; place++)
+        for (int index = 0; index < launch.Files.Length; index++)
         {
-            error |= AddDuplicate(actions, launch.Files[place], place);
+            error |= AddDuplicate(actions, launch.Files[index], index);
         }
 
         return error;
@@ -115,11 +115,11 @@ internal static unsafe partial class Spawner
         int size = (texts.Length + 1) * sizeof(byte*);
         byte** list = (byte**)NativeMemory.AllocZeroed((nuint)(size + texts.Sum(text => text.Length + 1L)));
         byte* next = (byte*)list + size;
-        for (int place = 0; place < texts.Length; place++)
+        for (int index = 0; index < texts.Length; index++)
         {
-            list[place] = next;
-            texts[place].CopyTo(new Span<byte>(next, texts[place].Length));
-            next += texts[place].Length + 1;
+            list[index] = next;
+            texts[index].CopyTo(new Span<byte>(next, texts[index].Length));
+            next += texts[index].Length + 1;
         }
 
         return list;

@@ -14,14 +14,14 @@ internal sealed class StartedProcess
     internal bool HasEnded => _hasEnded;
 
     /// <summary>
-    /// The exit code as a shell reports it: 128 plus the signal number if a signal killed the process.
+    /// The exit code by shell convention: 128 plus the signal number if a signal killed the process.
     /// </summary>
     internal int ExitCode { get; private set; }
 
     /// <summary>The reason that the process could not be started.</summary>
     internal string? Failure { get; private set; }
 
-    /// <summary>Sends a signal, deferring it until the process has started.</summary>
+    /// <summary>Sends a signal. If the process has not started yet, the signal is sent once it starts.</summary>
     internal void Signal(int signal)
     {
         lock (_lock)
@@ -43,8 +43,8 @@ internal sealed class StartedProcess
     }
 
     /// <summary>
-    /// Marks the process as exited. Must be called before it is reaped, so that no process that reuses its id receives
-    /// its signals.
+    /// Marks the process as exited. Must be called before the process is reaped, so that signals never reach another
+    /// process that reuses the id.
     /// </summary>
     internal void End(int exitCode, string? failure = null)
     {

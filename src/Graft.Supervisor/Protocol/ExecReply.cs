@@ -5,7 +5,9 @@ namespace Graft.Supervisor;
 
 /// <summary>The response that <c>graft exec</c> receives from the node or the supervisor.</summary>
 /// <param name="Kind">The outcome.</param>
-/// <param name="ExitCode">The command's exit code, or the code that a shell would return if it failed to start.</param>
+/// <param name="ExitCode">
+/// The command's exit code. If the command failed to start, the code that a shell would return.
+/// </param>
 /// <param name="Text">The error message, or the machine that runs the application.</param>
 internal readonly record struct ExecReply(ExecOutcome Kind, int ExitCode, string Text)
 {
@@ -24,7 +26,7 @@ internal readonly record struct ExecReply(ExecOutcome Kind, int ExitCode, string
     /// <exception cref="IOException">The connection closed without a response.</exception>
     internal static ExecReply Decode(ReadOnlySpan<byte> bytes) =>
         bytes.Length < HeadBytes
-            ? throw new IOException("The program was stopped, and with it this command.")
+            ? throw new IOException("The application was stopped, which also stopped this command.")
             : new ExecReply(
                 (ExecOutcome)bytes[0],
                 BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]),

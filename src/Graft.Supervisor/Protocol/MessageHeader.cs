@@ -11,8 +11,8 @@ internal readonly record struct MessageHeader(int Length, byte Kind, byte Databa
     internal const int LengthMax = 2 << 20;
 
     /// <summary>
-    /// The header's only flag. For pages, this is the commit's last part. For a decision, the commit succeeded. For a
-    /// majority message, there is a majority.
+    /// The header's only flag. In a Pages message, the flag marks the commit's last part. In a Decision message, it
+    /// means that the commit succeeded. In a Majority message, it means that the cluster has a quorum.
     /// </summary>
     internal const ushort Yes = 1;
 

@@ -22,10 +22,10 @@ internal static class PagesMessage
         BinaryPrimitives.WriteInt32LittleEndian(body[4..], count);
     }
 
-    internal static void WriteNumber(Span<byte> body, int place, uint page) =>
-        BinaryPrimitives.WriteUInt32LittleEndian(body[(Counts + (4 * place))..], page);
+    internal static void WriteNumber(Span<byte> body, int index, uint page) =>
+        BinaryPrimitives.WriteUInt32LittleEndian(body[(Counts + (4 * index))..], page);
 
     /// <summary>Returns the slice of the body that holds the page at an index.</summary>
-    internal static Span<byte> Page(Span<byte> body, int place, int count, int pageSize) =>
-        body.Slice(Counts + (4 * count) + (place * pageSize), pageSize);
+    internal static Span<byte> Page(Span<byte> body, int index, int count, int pageSize) =>
+        body.Slice(Counts + (4 * count) + (index * pageSize), pageSize);
 }

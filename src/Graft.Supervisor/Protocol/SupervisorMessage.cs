@@ -26,7 +26,7 @@ internal enum NodeMessage : byte
     SignalExecuted = 7,
 }
 
-/// <summary>The kinds of notice that the supervisor reports about the application or its machine.</summary>
+/// <summary>The kinds of notice that the supervisor reports about the application or the local machine.</summary>
 internal enum Finding : byte
 {
     /// <summary>A process outside the run has a database file open for writing.</summary>

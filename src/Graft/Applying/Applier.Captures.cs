@@ -17,9 +17,9 @@ internal sealed partial class Applier
         {
             image = request.IsWithoutMachine ? EmptyImage.Instance : await _machine.CaptureAsync();
         }
-        catch (NotSupportedException refusal)
+        catch (NotSupportedException exception)
         {
-            _host.CaptureRefused(refusal);
+            _host.CaptureRefused(exception);
             return;
         }
 
@@ -34,9 +34,9 @@ internal sealed partial class Applier
         _host.Captured(new CapturedState(Position, State.Encode(), image, gapEnd));
     }
 
-    private void MarkGap(LogIndex place)
+    private void MarkGap(LogIndex index)
     {
-        State.Skips.Add(place);
-        _rows?.MarkChanged(new StateKey(StateRowKind.Skip, place.Value));
+        State.Skips.Add(index);
+        _rows?.MarkChanged(new StateKey(StateRowKind.Skip, index.Value));
     }
 }

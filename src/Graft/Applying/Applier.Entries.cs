@@ -27,13 +27,14 @@ internal sealed partial class Applier
                 // The entry passed its checksum, so every node has these same bytes. A different version must have
                 // written them.
                 throw new InvalidDataException(
-                    $"Entry {entry.Id} was written by a newer program; this one can't apply it. Update this node."
+                    $"Entry {entry.Id} was written by a newer version of Graft and can't be applied by this "
+                        + "version. Upgrade this node."
                 );
             }
 
             if (_toSkip.Count > 0 && envelope.Form == WriteForm.Command && _toSkip.Contains(entry.Id.Index))
             {
-                // Treat the command as a fence, so that its session records the sequence number as never executed.
+                // Treat the command as a fence, so that the session records the sequence number as never executed.
                 envelope = envelope with { Form = WriteForm.Fence };
                 State.Skips.Add(entry.Id.Index);
                 _rows?.MarkChanged(new StateKey(StateRowKind.Skip, entry.Id.Index.Value));
@@ -51,16 +52,16 @@ internal sealed partial class Applier
                 || (_staged.Has(envelope.Session, envelope.Sequence) && !Planted.AnswersReadTooEarly)
             )
             {
-                // Apply the staged batch first: this entry may repeat one of its commands or depend on the resulting
+                // Apply the staged batch first: this entry may repeat a staged command or depend on the resulting
                 // state.
                 await FlushAsync(work);
             }
 
             work.HasCommands |= envelope.Form == WriteForm.Command;
             Stage(work, entry.Id, envelope, command);
-            if (_staged.Batch.Count > 0 && CrashMarker is { IsWatching: true } note)
+            if (_staged.Batch.Count > 0 && CrashMarker is { IsWatching: true } marker)
             {
-                await ApplyWatchedAsync(work, entry.Id, note);
+                await ApplyWatchedAsync(work, entry.Id, marker);
             }
             else if (IsAppliedAlone(entry.Id.Index))
             {
@@ -95,12 +96,12 @@ internal sealed partial class Applier
         work.Reached = Position;
     }
 
-    // Applies a single entry, so that a crash can be attributed to it.
-    private async ValueTask ApplyWatchedAsync(ApplyWork work, EntryId entry, ApplyCrashMarker note)
+    // Applies a single entry, so that a crash can be attributed to that entry.
+    private async ValueTask ApplyWatchedAsync(ApplyWork work, EntryId entry, ApplyCrashMarker marker)
     {
-        note.Begin(entry);
+        marker.Begin(entry);
         await FlushAsync(work);
-        if (note.CommitsEach)
+        if (marker.CommitsEach)
         {
             await CommitAsync(work, entry);
         }
@@ -108,9 +109,9 @@ internal sealed partial class Applier
 
     private void EndWatched()
     {
-        if (CrashMarker is { IsWatching: true } note)
+        if (CrashMarker is { IsWatching: true } marker)
         {
-            note.End(Applied.Index);
+            marker.End(Applied.Index);
         }
     }
 
@@ -142,8 +143,8 @@ internal sealed partial class Applier
         }
     }
 
-    // A commit costs as much as a small write, so defer it. Acknowledged writes are durable in the log, and every read
-    // forces a commit first.
+    // A state machine commit costs as much as a small write, so defer the commit. Acknowledged writes are durable in
+    // the log, and every read forces a commit first.
     private async ValueTask EndAsync(ApplyWork work)
     {
         EntryId last = work.Entries[^1].Id;
@@ -202,7 +203,8 @@ internal sealed partial class Applier
                     };
                 break;
             case WriteForm.Fence:
-                // This entry settles the outcome of the sequence number. No write still in flight can change it.
+                // This entry settles the outcome of the sequence number. No write still in flight can change that
+                // outcome.
                 outcome =
                     envelope.Session == 0
                         ? outcome with

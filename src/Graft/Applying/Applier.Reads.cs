@@ -11,9 +11,9 @@ internal sealed partial class Applier
         {
             await AnswerAsync(read);
         }
-        catch (InvariantViolationException bug)
+        catch (InvariantViolationException violation)
         {
-            _host.ApplierFailed(bug);
+            _host.ApplierFailed(violation);
         }
     }
 
@@ -28,9 +28,9 @@ internal sealed partial class Applier
                 return;
             }
 
-            if ((_wrong ?? (IsRebuilding ? _rebuilding!.Why : null)) is { } wrong)
+            if ((_wrong ?? (IsRebuilding ? _rebuilding!.Why : null)) is { } cause)
             {
-                read.TryFail(new ReadFailedException(RejectReason.ApplyHalted, wrong.Message));
+                read.TryFail(new ReadFailedException(RejectReason.ApplyHalted, cause.Message));
                 return;
             }
 
@@ -40,30 +40,30 @@ internal sealed partial class Applier
                 await ask(read.Cancellation);
             }
 
-            ReadOnlyMemory<byte> answer = read.Query is { } query
+            ReadOnlyMemory<byte> result = read.Query is { } query
                 ? await _machine.QueryAsync(query, read.Cancellation)
                 : default;
-            read.TryComplete(applied, answer);
+            read.TryComplete(applied, result);
         }
-        catch (OperationCanceledException given)
+        catch (OperationCanceledException canceled)
         {
-            read.TryFail(given);
+            read.TryFail(canceled);
         }
-        catch (ReadFailedException elsewhere)
+        catch (ReadFailedException remoteFailure)
         {
             // The query was served by another node's state machine and failed there.
-            read.TryFail(elsewhere);
+            read.TryFail(remoteFailure);
         }
-        catch (InvariantViolationException bug)
+        catch (InvariantViolationException violation)
         {
-            read.TryFail(new ReadFailedException(RejectReason.Stopping, $"This node has failed: {bug.Message}"));
+            read.TryFail(new ReadFailedException(RejectReason.Stopping, $"This node has failed: {violation.Message}"));
             throw;
         }
 #pragma warning disable CA1031 // Queries don't change state, so only the caller is affected.
-        catch (Exception refusal)
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
-            read.TryFail(new QueryFailedException(refusal));
+            read.TryFail(new QueryFailedException(exception));
         }
         finally
         {

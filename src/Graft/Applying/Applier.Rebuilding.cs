@@ -3,8 +3,10 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// <content>A state machine that threw may have applied a command partially. Its in-memory state is then rebuilt,
-/// skipping the command if the log says to (docs/internals/node.md, M15).</content>
+/// <content>
+/// A state machine that threw may have applied a command partially. The in-memory state is then rebuilt, without the
+/// failed command if the log contains a skip command for that entry (docs/internals/node.md, M15).
+/// </content>
 /// </summary>
 internal sealed partial class Applier
 {
@@ -29,8 +31,8 @@ internal sealed partial class Applier
     /// <param name="hasSnapshot">Whether a snapshot is available to rebuild from.</param>
     internal bool CanRebuild(bool hasSnapshot) => IsInProcess && (hasSnapshot || _initial.IsKept);
 
-    // Excludes external processes, which may have exited or be mid-operation, and on-disk state machines, which must be
-    // reopened.
+    // Excludes external processes, which may have exited or be in the middle of an operation, and on-disk state
+    // machines, which must be reopened.
     private bool IsInProcess => _disk is null && _machine is not (IMachineStart or IMachineStop);
 
     /// <summary>Rebuilds the state. Requests submitted earlier are discarded.</summary>
@@ -69,18 +71,19 @@ internal sealed partial class Applier
         }
     }
 
-    private void ReportSkip(LogIndex place, LogIndex skipped)
+    private void ReportSkip(LogIndex index, LogIndex skipped)
     {
-        if (place > _reportedThrough)
+        if (index > _reportedThrough)
         {
             bool isMissed = !State.Skips.Contains(skipped);
-            if (isMissed && _disk is not null && Divergence?.Write(place) is { } failure)
+            if (isMissed && _disk is not null && Divergence?.Write(index) is { } failure)
             {
-                // Write the marker before committing this entry: an on-disk state never applies the entry a second
-                // time.
+                // Write the divergence marker before committing the skip command: an on-disk state never applies an
+                // entry twice, so the divergence would not be detected again after a restart.
                 _host.ReportNotice(
-                    $"The state of {_context.Group} has entry {skipped}, which the log says to pass over. That "
-                        + $"couldn't be written down, and a restart may forget it. {failure}"
+                    $"The state of {_context.Group} has diverged: it includes entry {skipped}, which the log marks "
+                        + "as skipped. The divergence marker could not be written, so the divergence may go "
+                        + $"undetected after a restart. {failure}"
                 );
             }
 
@@ -89,9 +92,9 @@ internal sealed partial class Applier
     }
 
     // Reporting a stale address again during a rebuild would briefly disconnect us from that node.
-    private void ReportAddress(LogIndex place, NodeId node, string address)
+    private void ReportAddress(LogIndex index, NodeId node, string address)
     {
-        if (place > _reportedThrough)
+        if (index > _reportedThrough)
         {
             _host.AddressChanged(node, address);
         }
@@ -105,7 +108,7 @@ internal sealed partial class Applier
 
     // Identifies the entries that the state machine was applying when it failed. A typed state machine reports the
     // exact command.
-    private ApplyHaltedException WhyHalted(Exception failure)
+    private ApplyHaltedException CreateHaltedException(Exception failure)
     {
         Exception cause = failure is CommandFailedException { InnerException: { } inner } ? inner : failure;
         if (!_isApplying || _staged.Batch.Count == 0)

@@ -6,17 +6,19 @@ namespace Graft;
 /// <summary>Drives one group's state machine, independently of the group's consensus work.</summary>
 /// <remarks>
 /// A single loop serves requests one at a time, in submission order, so a slow command delays later requests but never
-/// heartbeats. After the state machine throws, nothing more is applied, and no entry is skipped unless the log says so;
-/// the remaining entries may be applied after a restart. An on-disk state machine commits after each <c>ApplyWork</c>,
-/// or leaves a small transaction open for the next one. It always commits before serving any other kind of request.
+/// heartbeats. After the state machine throws, nothing more is applied, and no entry is skipped unless the log contains
+/// a skip command for that entry; the remaining entries may be applied after a restart. An on-disk state machine
+/// commits after each <c>ApplyWork</c>, or leaves a small transaction open for the next one. An open transaction is
+/// always committed before any other kind of request is served.
 /// </remarks>
 internal sealed partial class Applier : IThreadPoolWorkItem
 {
-    // The durable index of an in-memory state. It is rebuilt from snapshots, so it doesn't hold back log compaction.
+    // The durable index reported for an in-memory state. Such a state is rebuilt from snapshots and never limits log
+    // compaction.
     private static readonly LogIndex Always = new(ulong.MaxValue);
 
-    // Maximum time a transaction stays open. Bounds how much an external reader (such as a file copy) misses, and how
-    // much a killed process reapplies.
+    // The maximum time that a transaction stays open. Limits how stale the data seen by an external reader (such as a
+    // file copy) can be, and how many entries are reapplied after the process is killed.
     private static readonly TimeSpan OpenMax = TimeSpan.FromMilliseconds(50);
 
     private readonly MachineContext _context;
@@ -26,7 +28,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     private readonly IApplierHost _host;
     private readonly ApplierQueue _queue;
     private readonly StagedCommands _staged = new();
-    private readonly List<Task> _answering = [];
+    private readonly List<Task> _concurrentReads = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IMachineStart? _starting;
     private bool _hasNoDigest;
@@ -52,13 +54,13 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     internal LogIndex ReplayedThrough { get; init; }
 
     /// <summary>
-    /// The marker that records which entry is being applied, in case it crashes the process. Null if crashes are not
-    /// tracked.
+    /// The marker file that records which entry is being applied, in case the entry crashes the process. Null if
+    /// crashes are not tracked.
     /// </summary>
     internal ApplyCrashMarker? CrashMarker { get; init; }
 
     /// <summary>
-    /// The marker that persists across restarts that the state has diverged. Null if divergence is not persisted.
+    /// The marker file that records replica divergence across restarts. Null if divergence is not persisted.
     /// </summary>
     internal DivergenceMarker? Divergence { get; init; }
 
@@ -105,7 +107,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
     internal void Start() => _ = RunAsync();
 
-    // Posted, so that neither node startup nor the message that creates a group waits for state machine code.
+    // The loop starts as a work item, so that neither node startup nor the message that creates a group waits for state
+    // machine code.
     void IThreadPoolWorkItem.Execute() => Start();
 
     /// <summary>Opens an on-disk state. Must be the first request.</summary>
@@ -113,7 +116,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
     internal void Submit(ApplyWork work) => _queue.Add(work);
 
-    /// <summary>Wakes the loop so that it continues with any submitted requests.</summary>
+    /// <summary>Wakes the loop to serve any submitted requests.</summary>
     internal void Wake() => _queue.Wake();
 
     /// <summary>Queries the state machine once everything submitted so far is applied.</summary>
@@ -124,8 +127,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     internal void Capture(bool isWithoutMachine = false) => _queue.Add(new CaptureRequest(isWithoutMachine));
 
     /// <summary>
-    /// Captures the state after everything submitted so far, and records in it that the log continues after an index
-    /// gap.
+    /// Captures the state after everything submitted so far. The captured state records that the log continues after an
+    /// index gap (<see cref="IndexGap"/>).
     /// </summary>
     /// <param name="end">The last entry of the log.</param>
     internal void CaptureForGap(LogIndex end) => _queue.Add(new CaptureRequest(IsWithoutMachine: false, end));
@@ -139,7 +142,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     internal void Submit(RestoreRequest restore) => _queue.Add(restore);
 
     /// <summary>Halts applying, after everything submitted so far.</summary>
-    internal void Halt(ApplyHaltedException why) => _queue.Add(why);
+    internal void Halt(ApplyHaltedException reason) => _queue.Add(reason);
 
     /// <summary>Skips an entry that will be submitted later.</summary>
     internal void Submit(SkipRequest skip) => _queue.Add(skip);
@@ -184,17 +187,17 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
     private async Task DisposeMachineAsync()
     {
-        foreach (Task answering in _answering)
+        foreach (Task read in _concurrentReads)
         {
-            await answering;
+            await read;
         }
 
         try
         {
-            // The node owns the state machine, so it disposes it.
-            if (_machine is IAsyncDisposable waiting)
+            // The node owns the state machine and is responsible for disposal.
+            if (_machine is IAsyncDisposable disposable)
             {
-                await waiting.DisposeAsync();
+                await disposable.DisposeAsync();
             }
             else
             {
@@ -205,7 +208,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _host.ReportNotice($"The state machine didn't end in order. {failure.Message}");
+            _host.ReportNotice($"The state machine did not shut down cleanly. {failure.Message}");
         }
     }
 
@@ -261,15 +264,15 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                     return;
                 }
 
-                ApplyHaltedException halted = failure as ApplyHaltedException ?? WhyHalted(failure);
+                ApplyHaltedException halted = failure as ApplyHaltedException ?? CreateHaltedException(failure);
                 CrashMarker?.Stop();
                 _host.ApplyHalted(halted);
 
                 // The commit before this read failed, so the read never ran.
-                if (request is PendingRead unasked)
+                if (request is PendingRead unserved)
                 {
-                    unasked.TryFail(new ReadFailedException(RejectReason.ApplyHalted, halted.Message));
-                    _queue.EndAnswer(unasked);
+                    unserved.TryFail(new ReadFailedException(RejectReason.ApplyHalted, halted.Message));
+                    _queue.EndAnswer(unserved);
                 }
 
                 _rebuild = await RefuseAsync(halted);
@@ -292,7 +295,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _host.ReportNotice($"The last writes weren't committed to the state machine. {failure.Message}");
+            _host.ReportNotice(
+                $"The last writes could not be committed to the state machine during shutdown. {failure.Message}"
+            );
         }
     }
 
@@ -318,8 +323,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
                 break;
             case PendingRead read when _disk is { QueriesRunBeside: true } && read.Visit is null:
-                _answering.RemoveAll(static answering => answering.IsCompleted);
-                _answering.Add(AnswerConcurrentlyAsync(read));
+                _concurrentReads.RemoveAll(static task => task.IsCompleted);
+                _concurrentReads.Add(AnswerConcurrentlyAsync(read));
                 break;
             case PendingRead read:
                 await AnswerAsync(read);
@@ -334,8 +339,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 ReportRows();
                 _host.Opened(Position);
                 break;
-            case ApplyHaltedException why:
-                throw why;
+            case ApplyHaltedException reason:
+                throw reason;
             case SkipRequest skip:
                 _toSkip.Add(skip.Entry);
                 break;
@@ -362,7 +367,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         {
             if (restore.Last.Index <= Applied.Index)
             {
-                // The on-disk state was further ahead than the group knew when it requested the restore.
+                // The on-disk state is already at or past the snapshot, which the group didn't know when requesting the
+                // restore.
                 return;
             }
 

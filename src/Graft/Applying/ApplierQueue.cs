@@ -58,16 +58,20 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     /// <summary>Enqueues a read, or fails it if too many are already queued.</summary>
     internal void Add(PendingRead read)
     {
-        bool isTaken;
+        bool isAccepted;
         lock (_gate)
         {
-            isTaken = _isClosed || _readsQueued < ReadsMax;
+            isAccepted = _isClosed || _readsQueued < ReadsMax;
         }
 
-        if (!isTaken)
+        if (!isAccepted)
         {
             read.TryFail(
-                new OverloadedException($"{ReadsMax} reads wait for the state machine of {group} already.", RetryAfter)
+                new OverloadedException(
+                    $"Too many reads are queued for the state machine of {group} (the limit is "
+                        + $"{ReadsMax}). Retry later.",
+                    RetryAfter
+                )
             );
             return;
         }
@@ -98,7 +102,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         Instant now = deadlines!.Now;
         Instant next = Instant.Never;
         bool isCommitDue;
-        List<PendingRead> late = [];
+        List<PendingRead> expired = [];
         lock (_gate)
         {
             isCommitDue = _commitAt <= now;
@@ -117,18 +121,18 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
                 }
                 else
                 {
-                    late.Add(read);
+                    expired.Add(read);
                 }
             }
         }
 
-        foreach (PendingRead read in late)
+        foreach (PendingRead read in expired)
         {
             read.TryFail(
                 new ReadFailedException(
                     RejectReason.TimedOut,
-                    $"The state machine of {group} didn't answer in "
-                        + $"time.{(disk is { IsDiskFull: true } ? " Its disk is full." : "")}"
+                    $"The read timed out waiting for the state machine of {group}."
+                        + $"{(disk is { IsDiskFull: true } ? " Its disk is full." : "")}"
                 )
             );
         }
@@ -197,7 +201,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
                 _running.Add(read);
                 if (deadlines is not null)
                 {
-                    read.BeginAnswer(deadlines.Now);
+                    read.BeginQuery(deadlines.Now);
                 }
             }
 
@@ -215,7 +219,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     }
 
     /// <summary>
-    /// Rejects queued requests up to the next rebuild request. Requests after it are kept for the rebuilt state.
+    /// Rejects queued requests up to the next rebuild request. Later requests are kept for the rebuilt state.
     /// </summary>
     /// <returns>The rebuild request, or null if there is none.</returns>
     internal RebuildRequest? RefuseAll(RejectReason reason, string message)
@@ -261,34 +265,34 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     }
 
     /// <summary>Closes the queue. Later requests are rejected as they are added.</summary>
-    internal void Close(string why)
+    internal void Close(string reason)
     {
         lock (_gate)
         {
             _isClosed = true;
         }
 
-        while (RefuseAll(RejectReason.Stopping, why) is not null)
+        while (RefuseAll(RejectReason.Stopping, reason) is not null)
         {
-            // No rebuild will happen, so reject the requests after it too.
+            // No rebuild will happen, so also reject the requests queued after the rebuild request.
         }
     }
 
     /// <summary>Fails the reads that the state machine is currently serving.</summary>
     internal void Abandon()
     {
-        PendingRead[] asked;
+        PendingRead[] running;
         lock (_gate)
         {
-            asked = [.. _running];
+            running = [.. _running];
         }
 
-        foreach (PendingRead read in asked)
+        foreach (PendingRead read in running)
         {
             read.TryFail(
                 new ReadFailedException(
                     RejectReason.Stopping,
-                    $"{group} has stopped, and its state machine didn't answer."
+                    $"{group} stopped before its state machine completed the read."
                 )
             );
         }

@@ -8,12 +8,13 @@ namespace Graft;
 
 /// <summary>
 /// A marker file that records which entry of a group is being applied, so that the next process can attribute a crash
-/// to it (docs/internals/node.md, M11 to M13).
+/// to that entry (docs/internals/node.md, M11 to M13).
 /// </summary>
 /// <remarks>
 /// <para>
-/// The file is <c>applying-GROUP</c> in the data directory. It exists after a crash, until the state is past every
-/// entry that may have caused the crash. It is never fsynced: it must survive a process crash, but not a machine crash.
+/// The file is <c>applying-GROUP</c> in the data directory, and exists from a crash until the state is past every entry
+/// that may have caused the crash. The file is never fsynced, because it only has to survive a process crash, not a
+/// machine crash.
 /// </para>
 /// <code>
 /// "GRAFTAP2" · program u64 · in progress: term u64, index u64 · suspect: term u64, index u64, crashes u64
@@ -21,8 +22,9 @@ namespace Graft;
 /// </code>
 /// <para>
 /// A slow entry may be interrupted repeatedly by external kills. So after two consecutive processes have died in the
-/// same entry, the next one first runs without applying it, for twice the lifetime of the previous process. If it is
-/// killed during that trial, the entry is not the cause and is no longer suspected.
+/// same entry, the next process begins with a trial period: the entry is not applied for twice the lifetime of the
+/// previous process. If the process is killed during that period, the entry is not the cause and is no longer
+/// suspected.
 /// </para>
 /// <para>
 /// The applier writes the file between calls to the state machine. Only <see cref="Stop"/> may be called from another
@@ -36,7 +38,8 @@ internal sealed class ApplyCrashMarker
     /// </summary>
     internal const ulong CrashesMax = 3;
 
-    // Margin for entries that are applied before they reach the local log: a few fsyncs' worth.
+    // The number of entries past the end of the log that are also tracked, because an entry can be applied before being
+    // written to the local log. Covers a few fsyncs' worth of entries.
     private const ulong WatchMargin = 1000;
 
     private const string Prefix = "applying-";
@@ -69,13 +72,14 @@ internal sealed class ApplyCrashMarker
     internal ApplyCrashMarker(IDisk disk, GroupId group, ulong program, LogIndex? logEnd, long now)
     {
         (_disk, _path, _program, _startedAt) = (disk, PathOf(group), program, now);
-        bool isThere = TryRead(hasCrashed: logEnd is not null);
-        IsWatching = isThere || logEnd is not null;
-        CommitsEach = isThere;
+        bool exists = TryRead(hasCrashed: logEnd is not null);
+        IsWatching = exists || logEnd is not null;
+        CommitsEach = exists;
         _through = new LogIndex((logEnd ?? _suspect.Index).Value + WatchMargin);
-        if (isThere)
+        if (exists)
         {
-            // Clear the in-progress entry on disk, so that a crash before we reach the suspect is not attributed to it.
+            // Clear the in-progress entry on disk, so that a crash before we reach the suspected entry is not
+            // attributed to that entry.
             Save();
         }
     }
@@ -84,8 +88,8 @@ internal sealed class ApplyCrashMarker
     internal bool IsWatching { get; private set; }
 
     /// <summary>
-    /// Whether each entry is committed before the next begins. True if the previous process was already being watched,
-    /// since it may have crashed during a commit.
+    /// Whether each entry is committed before the next begins. True if the previous process left a marker file, because
+    /// the crash may have happened during a commit.
     /// </summary>
     internal bool CommitsEach { get; }
 
@@ -93,8 +97,8 @@ internal sealed class ApplyCrashMarker
     internal EntryId Held => _crashes >= CrashesMax ? _suspect : EntryId.Zero;
 
     /// <summary>
-    /// The entry that will be held back if it crashes this process too, or zero if there is none. One crash is not
-    /// enough to suspect an entry: otherwise a node that was merely killed twice would stall for a while.
+    /// The entry that will be held back after one more crash, or zero if there is none. One crash is not enough to
+    /// suspect an entry: otherwise a node that was merely killed twice would stall for a while.
     /// </summary>
     internal EntryId Suspected => _crashes == CrashesMax - 1 ? _suspect : EntryId.Zero;
 
@@ -105,8 +109,8 @@ internal sealed class ApplyCrashMarker
     internal static string PathOf(GroupId group) => Prefix + group;
 
     /// <summary>
-    /// Returns a fingerprint that distinguishes programs that may handle the same entry differently. It covers the
-    /// builds, the runtime version and the state machine's <c>ToString</c> result.
+    /// Returns a fingerprint that distinguishes application versions that may handle the same entry differently. The
+    /// fingerprint covers the assembly builds, the runtime version and the state machine's <c>ToString</c> result.
     /// </summary>
     internal static ulong ProgramOf(IStateMachine machine)
     {
@@ -196,7 +200,7 @@ internal sealed class ApplyCrashMarker
 
     /// <summary>
     /// Records that the state machine threw at an entry. The next process either applies entries one at a time up to
-    /// that entry, or holds before it.
+    /// that entry or, if <paramref name="isHeld"/> is true, halts before that entry.
     /// </summary>
     internal void Leave(EntryId suspect, bool isHeld)
     {
@@ -236,17 +240,17 @@ internal sealed class ApplyCrashMarker
         }
         catch (DiskException)
         {
-            // The file is only a hint, so ignore it if it is unreadable.
+            // The file is only a hint, so an unreadable file is ignored.
             return false;
         }
 
         if (Word(1) == _program)
         {
-            EntryId ended = EntryId.Of(Word(2), Word(3));
+            EntryId crashedIn = EntryId.Of(Word(2), Word(3));
             (_suspect, _crashes) = (EntryId.Of(Word(4), Word(5)), Word(6));
-            if (ended != EntryId.Zero)
+            if (crashedIn != EntryId.Zero)
             {
-                (_suspect, _crashes) = (ended, ended == _suspect ? _crashes + 1 : 1);
+                (_suspect, _crashes) = (crashedIn, crashedIn == _suspect ? _crashes + 1 : 1);
             }
             else if (hasCrashed && _crashes is > 0 and < CrashesMax)
             {
@@ -254,8 +258,8 @@ internal sealed class ApplyCrashMarker
                 (_suspect, _crashes) = (EntryId.Zero, 0);
             }
 
-            long lived = Math.Clamp(_startedAt - (long)Word(7), 0, TrialMax.Ticks / 2);
-            Trial = new TimeSpan(2 * lived);
+            long lifetimeTicks = Math.Clamp(_startedAt - (long)Word(7), 0, TrialMax.Ticks / 2);
+            Trial = new TimeSpan(2 * lifetimeTicks);
         }
 
         return true;

@@ -3,7 +3,9 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>Delays committed entries that no caller is waiting for, so that they are applied in one batch.</summary>
-/// <remarks>Applying one small entry takes about as long as applying many, because both wake the same code.</remarks>
+/// <remarks>
+/// Applying one small entry takes about as long as applying many, because the cost of waking the applier is the same.
+/// </remarks>
 internal sealed class ApplyDelay
 {
     /// <summary>The number of waiting entries that ends the delay.</summary>

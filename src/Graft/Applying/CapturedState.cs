@@ -3,12 +3,13 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// A group's state after an entry, including sessions and addresses. It is written out while applying continues.
+/// A group's state after an entry, including sessions and addresses. Applying continues while the captured state is
+/// written out.
 /// </summary>
 /// <param name="Position">The position of the state.</param>
 /// <param name="Head">The node's own system state, encoded.</param>
 /// <param name="Image">The state machine's state.</param>
-/// <param name="GapEnd">The index at which the state continues after a gap, or null if there is no gap.</param>
+/// <param name="GapEnd">The index at which the state continues after an index gap, or null without a gap.</param>
 internal sealed record CapturedState(
     StatePosition Position,
     ReadOnlyMemory<byte> Head,

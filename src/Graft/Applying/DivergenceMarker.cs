@@ -5,12 +5,12 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// A marker file that records that a group's state has diverged. It persists across restarts until another member's
-/// state replaces the local one (docs/internals/node.md, C5).
+/// A marker file that records that a group's state has diverged. The file persists across restarts until another
+/// member's state replaces the local one (docs/internals/node.md, C5).
 /// </summary>
 /// <remarks>
 /// <para>
-/// The file is <c>wrong-GROUP</c> in the data directory, and is fsynced. Versions that don't know the file ignore it.
+/// The file is <c>wrong-GROUP</c> in the data directory, and is fsynced. Older versions of Graft ignore the file.
 /// </para>
 /// <code>
 /// "GRAFTWS1" · last entry that the diverged state may include u64 · CRC-32C of the preceding bytes u32
@@ -58,19 +58,19 @@ internal sealed class DivergenceMarker(IDisk disk, GroupId group)
     /// <returns>An error message if the marker could not be made durable; otherwise null.</returns>
     internal string? Write(LogIndex beyond)
     {
-        byte[] note = new byte[Size];
-        Magic.CopyTo(note);
-        BinaryPrimitives.WriteUInt64LittleEndian(note.AsSpan(Magic.Length), beyond.Value);
+        byte[] bytes = new byte[Size];
+        Magic.CopyTo(bytes);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(Magic.Length), beyond.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(
-            note.AsSpan(Size - sizeof(uint)),
-            Crc32C.Of(note.AsSpan(0, Size - sizeof(uint)))
+            bytes.AsSpan(Size - sizeof(uint)),
+            Crc32C.Of(bytes.AsSpan(0, Size - sizeof(uint)))
         );
         try
         {
-            // A torn marker still counts, so no temporary file and rename are needed.
+            // A partially written marker still counts as divergence, so no temporary file and rename are needed.
             using (IDiskFile file = disk.Open(_path, disk.FileExists(_path) ? DiskAccess.ReadWrite : DiskAccess.Create))
             {
-                file.Write(note, 0);
+                file.Write(bytes, 0);
                 file.Flush();
             }
 
@@ -108,13 +108,13 @@ internal sealed class DivergenceMarker(IDisk disk, GroupId group)
         }
 
         using IDiskFile file = disk.Open(_path, DiskAccess.Read);
-        byte[] note = new byte[Size];
+        byte[] bytes = new byte[Size];
         return
-            file.Read(note, 0) == Size
-            && note.AsSpan().StartsWith(Magic)
-            && BinaryPrimitives.ReadUInt32LittleEndian(note.AsSpan(Size - sizeof(uint)))
-                == Crc32C.Of(note.AsSpan(0, Size - sizeof(uint)))
-            ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(note.AsSpan(Magic.Length)))
+            file.Read(bytes, 0) == Size
+            && bytes.AsSpan().StartsWith(Magic)
+            && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(Size - sizeof(uint)))
+                == Crc32C.Of(bytes.AsSpan(0, Size - sizeof(uint)))
+            ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(Magic.Length)))
             : LogIndex.Zero;
     }
 }

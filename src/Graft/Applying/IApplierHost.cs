@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Receives an applier's notifications. Methods are called on the applier's turn, and must only record the event and
+/// Receives an applier's notifications. Methods are called from the apply loop, and must only record the event and
 /// return.
 /// </summary>
 internal interface IApplierHost
@@ -11,7 +11,7 @@ internal interface IApplierHost
     void Applied(ApplyWork work);
 
     /// <summary>Called when the state machine has thrown. No further entries are applied.</summary>
-    void ApplyHalted(ApplyHaltedException why);
+    void ApplyHalted(ApplyHaltedException reason);
 
     /// <summary>Called when the log records a node's address. An empty address removes the node's address.</summary>
     void AddressChanged(NodeId node, string address);
@@ -19,7 +19,9 @@ internal interface IApplierHost
     /// <summary>Called when the log records that a group was created or deleted, and again at each start.</summary>
     /// <param name="group">The group.</param>
     /// <param name="members">The initial members; empty if the group was deleted.</param>
-    /// <param name="at">The entry that records this, or zero if it comes from a snapshot or an on-disk state.</param>
+    /// <param name="at">
+    /// The entry that records the change, or zero if the record comes from a snapshot or an on-disk state.
+    /// </param>
     void GroupCreated(GroupId group, Membership members, LogIndex at);
 
     /// <summary>Called when the applier has stopped because of an invariant violation.</summary>
@@ -38,19 +40,21 @@ internal interface IApplierHost
 
     /// <summary>
     /// Called with a digest of the state after an entry, to be computed while applying continues. The host must dispose
-    /// it.
+    /// the digest.
     /// </summary>
     void DigestBegun(LogIndex entry, IStateDigest digest);
 
     /// <summary>Called when the log records a node's state digest.</summary>
     void DigestReported(DigestReport report);
 
-    /// <summary>Called when the state excludes an entry that the log says to skip, and again at each start.</summary>
+    /// <summary>
+    /// Called when the state excludes an entry that the log marks as skipped, and again at each start.
+    /// </summary>
     void EntrySkipped(LogIndex entry);
 
     /// <summary>
-    /// Called when the applier reaches a skip command. A node that had already applied the skipped entry has diverged
-    /// from the others.
+    /// Called when the applier reaches a skip command. <paramref name="isMissed"/> is true if this node had already
+    /// applied the skipped entry, and has therefore diverged from the others.
     /// </summary>
     void SkipReached(LogIndex entry, bool isMissed);
 

@@ -3,18 +3,19 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// The gap that recovery from a lost quorum leaves in a log's indexes (docs/internals/recovery.md, "The gap").
+/// The gap that recovery from a lost quorum leaves in a log's indexes (docs/internals/recovery.md, "The gap in log
+/// indexes").
 /// </summary>
 /// <remarks>
 /// The lost entries had indexes after the last surviving one, and clients may still hold those indexes, as session IDs
 /// or for read-your-writes. They are therefore never reused. The state records the gap as two marks in its
-/// <see cref="SkippedEntrySet"/>, which every version can read: the gap's first index and its end. Only the end mark is a
-/// multiple of <see cref="Stride"/>.
+/// <see cref="SkippedEntrySet"/>, which every version can read: the gap's first index and its end. Only the end mark is
+/// a multiple of <see cref="Stride"/>.
 /// </remarks>
 internal static class IndexGap
 {
     /// <summary>
-    /// The log continues at the next multiple of this value, which is more entries than a survivor can lag by.
+    /// The log continues at the next multiple of this value, which exceeds any possible lag of a surviving node.
     /// </summary>
     internal const ulong Stride = 1_000_000_000_000;
 
@@ -30,7 +31,7 @@ internal static class IndexGap
             return false;
         }
 
-        // There are no entries between a gap's two marks, so there is no other mark between them either.
+        // A gap contains no entries, so no other mark lies between the gap's two marks.
         return marks.LastUpTo(end.Previous) <= index;
     }
 }

@@ -2,8 +2,8 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>A copy of the state before the first entry, used for a rebuild while there is no snapshot.</summary>
-/// <param name="machine">The state machine. It must run in this process and keep its state in memory.</param>
+/// <summary>A copy of the state before the first entry, used for a rebuild until the first snapshot exists.</summary>
+/// <param name="machine">The state machine, which must run in this process and keep its state in memory.</param>
 internal sealed class InitialState(IStateMachine machine)
 {
     private byte[]? _bytes;
@@ -16,11 +16,11 @@ internal sealed class InitialState(IStateMachine machine)
     {
         try
         {
-            // Like any other image, it is written while applying continues.
+            // Like any other state image, the copy is written while applying continues.
             _ = KeepAsync(await machine.CaptureAsync());
         }
-#pragma warning disable CA1031 // It can't snapshot an empty state, so recovery needs a restart.
-        catch (Exception refusal) when (refusal is not InvariantViolationException)
+#pragma warning disable CA1031 // Without a copy of the initial state, recovery requires a restart.
+        catch (Exception exception) when (exception is not InvariantViolationException)
 #pragma warning restore CA1031
         { }
     }
@@ -37,7 +37,7 @@ internal sealed class InitialState(IStateMachine machine)
             }
         }
 #pragma warning disable CA1031 // As above.
-        catch (Exception refusal) when (refusal is not InvariantViolationException)
+        catch (Exception exception) when (exception is not InvariantViolationException)
 #pragma warning restore CA1031
         { }
     }

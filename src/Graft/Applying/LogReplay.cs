@@ -10,16 +10,16 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Entries are applied by the same code as on a node, so sessions and duplicate commands have the same effect. An
-/// on-disk state machine has committed all applied entries whenever a call returns. It may be queried through its own
-/// methods between calls.
+/// Entries are applied by the same code as on a node, so sessions and duplicate commands have the same effect. Whenever
+/// a call returns, an on-disk state machine has committed all applied entries, and may be queried directly until the
+/// next call.
 /// </para>
 /// <para>Calls must not overlap. After an exception, only <see cref="DisposeAsync"/> may be called.</para>
 /// </remarks>
 internal sealed class LogReplay : IAsyncDisposable
 {
     // The same batch size that a node uses for its state machine.
-    private const int BytesAtOnce = 1 << 20;
+    private const int MaxBatchBytes = 1 << 20;
 
     private readonly ReplayHost _host = new();
     private readonly ReplayOptions _options;
@@ -31,7 +31,7 @@ internal sealed class LogReplay : IAsyncDisposable
     {
         _options = options;
 
-        // A replayed state belongs to no node, so it takes no part in digest comparison.
+        // A replayed state belongs to no node and is excluded from digest comparison.
         _applier = new Applier(context, machine, _host) { ReplayedThrough = new LogIndex(ulong.MaxValue) };
     }
 
@@ -46,7 +46,7 @@ internal sealed class LogReplay : IAsyncDisposable
 
     /// <summary>Starts a replay from a snapshot or from an empty state.</summary>
     /// <param name="machine">
-    /// The state machine that receives the state. It is disposed with the replay. An on-disk state machine continues
+    /// The state machine that receives the state and is disposed with the replay. An on-disk state machine continues
     /// from its own state if the snapshot is older.
     /// </param>
     /// <param name="context">
@@ -56,7 +56,7 @@ internal sealed class LogReplay : IAsyncDisposable
     /// <param name="options">Where to stop.</param>
     /// <exception cref="ArgumentException">The snapshot belongs to another cluster or group.</exception>
     /// <exception cref="InvalidDataException">
-    /// The state is past the stop point, or includes an entry that the log says to skip. Use an older snapshot.
+    /// The state is past the stop point, or includes an entry that the log marks as skipped. Use an older snapshot.
     /// </exception>
     /// <exception cref="ApplyHaltedException">
     /// The state machine failed to restore the state, for example because the snapshot is corrupt.
@@ -73,8 +73,8 @@ internal sealed class LogReplay : IAsyncDisposable
         if (snapshot?.Description is { } found && (found.Cluster != context.Cluster || found.Group != context.Group))
         {
             throw new ArgumentException(
-                $"The snapshot is of {found.Group} of cluster {found.Cluster}, and not of {context.Group} of cluster "
-                    + $"{context.Cluster}.",
+                $"The snapshot belongs to {found.Group} of cluster {found.Cluster}, but a snapshot of "
+                    + $"{context.Group} of cluster {context.Cluster} is required.",
                 nameof(snapshot)
             );
         }
@@ -114,8 +114,8 @@ internal sealed class LogReplay : IAsyncDisposable
         if (Applied.Index > _options.Through || (Applied != EntryId.Zero && Time > _options.Until))
         {
             throw new InvalidDataException(
-                $"The replay is to stop earlier than the state that it begins with, which has entry {Applied.Index} "
-                    + $"and the time {Time:u}. Begin with an older snapshot."
+                "The replay cannot stop at the requested point, because its initial state is already at entry "
+                    + $"{Applied.Index} ({Time:u}). Start from an older snapshot."
             );
         }
 
@@ -128,7 +128,7 @@ internal sealed class LogReplay : IAsyncDisposable
             }
             else if (!_host.Skipped.Contains(entry))
             {
-                throw HasSkipped(entry);
+                throw SkippedEntryError(entry);
             }
         }
     }
@@ -151,7 +151,7 @@ internal sealed class LogReplay : IAsyncDisposable
     /// </param>
     /// <returns>Whether more entries are needed: the opposite of <see cref="HasStopped"/>.</returns>
     /// <exception cref="InvalidDataException">
-    /// An entry is missing, corrupt or from another log. The entries before it have been applied.
+    /// An entry is missing, corrupt or from another log. All earlier entries have been applied.
     /// </exception>
     /// <exception cref="ApplyHaltedException">
     /// The state machine threw. The nodes' state machines did too, unless they run a different version.
@@ -161,7 +161,7 @@ internal sealed class LogReplay : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(entries);
         if (_failure is not null)
         {
-            throw new InvalidOperationException("The replay has failed before.", _failure);
+            throw new InvalidOperationException("The replay cannot continue after an earlier failure.", _failure);
         }
 
         try
@@ -169,11 +169,11 @@ internal sealed class LogReplay : IAsyncDisposable
             int next = 0;
             while (!HasStopped && next < entries.Count)
             {
-                next = Take(entries, next, out InvalidDataException? wrong);
+                next = Take(entries, next, out InvalidDataException? error);
                 await ApplyAsync();
-                if (wrong is not null)
+                if (error is not null)
                 {
-                    throw wrong;
+                    throw error;
                 }
             }
 
@@ -194,12 +194,12 @@ internal sealed class LogReplay : IAsyncDisposable
     }
 
     // Collects the next batch of entries to apply.
-    private int Take(IReadOnlyList<StoredEntry> entries, int at, out InvalidDataException? wrong)
+    private int Take(IReadOnlyList<StoredEntry> entries, int at, out InvalidDataException? error)
     {
         _work.Clear();
-        wrong = null;
+        error = null;
         EntryId last = Applied;
-        for (int bytes = 0; at < entries.Count && bytes < BytesAtOnce; at++)
+        for (int bytes = 0; at < entries.Count && bytes < MaxBatchBytes; at++)
         {
             StoredEntry entry = entries[at];
             if (entry.Id.Index < last.Index || entry.Id == last)
@@ -207,8 +207,8 @@ internal sealed class LogReplay : IAsyncDisposable
                 continue;
             }
 
-            wrong = ValidateNext(last, entry);
-            if (wrong is not null)
+            error = ValidateNext(last, entry);
+            if (error is not null)
             {
                 break;
             }
@@ -233,11 +233,11 @@ internal sealed class LogReplay : IAsyncDisposable
         entry.Id.Index > last.Index.Next
             ? new InvalidDataException($"Entry {last.Index.Next} is missing: {entry.Id} follows {last}.")
         : entry.Id.Index == last.Index || entry.Id.Term < last.Term
-            ? new InvalidDataException($"Entry {entry.Id} is of another log than {last}.")
+            ? new InvalidDataException($"Entry {entry.Id} does not belong to the same log as entry {last}.")
         : entry.IsHeaderOnly
             ? new InvalidDataException($"Entry {entry.Id} has no payload: a witness's log can't be replayed.")
         : entry.IsIntact ? null
-        : new InvalidDataException($"Entry {entry.Id} is damaged: its checksum is another.");
+        : new InvalidDataException($"Entry {entry.Id} is corrupt: checksum mismatch.");
 
     private async Task ApplyAsync()
     {
@@ -249,16 +249,16 @@ internal sealed class LogReplay : IAsyncDisposable
         Reach(await _host.RequestAsync(() => _applier.Submit(_work)));
         if (_host.Missed != LogIndex.Zero)
         {
-            throw HasSkipped(_host.Missed);
+            throw SkippedEntryError(_host.Missed);
         }
     }
 
     private void Reach(StatePosition position) =>
         (Applied, Time) = (position.Applied, DateTimeOffset.UnixEpoch.AddTicks(position.LogTime));
 
-    private static InvalidDataException HasSkipped(LogIndex entry) =>
+    private static InvalidDataException SkippedEntryError(LogIndex entry) =>
         new(
-            $"The state has entry {entry}, which the log says to pass over. Begin with an older snapshot, and name the "
-                + $"entry in {nameof(ReplayOptions)}.{nameof(ReplayOptions.Skipped)}."
+            $"The state includes entry {entry}, which the log marks as skipped. Start from an older snapshot, and "
+                + $"list the entry in {nameof(ReplayOptions)}.{nameof(ReplayOptions.Skipped)}."
         );
 }

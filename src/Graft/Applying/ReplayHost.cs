@@ -3,19 +3,19 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// An applier host for replays. It replaces the node, and lets the caller await one request at a time.
+/// The applier host that a replay uses instead of a node. Lets the caller await one request at a time.
 /// </summary>
 internal sealed class ReplayHost : IApplierHost
 {
     private TaskCompletionSource<StatePosition> _pending = new();
 
-    /// <summary>Entries that the state excludes because the log says to skip them.</summary>
+    /// <summary>Entries that the state excludes because the log marks them as skipped.</summary>
     internal HashSet<LogIndex> Skipped { get; } = [];
 
-    /// <summary>An entry that the log says to skip but that was applied anyway, or zero if there is none.</summary>
+    /// <summary>An entry that the log marks as skipped but that was applied anyway, or zero if there is none.</summary>
     internal LogIndex Missed { get; private set; }
 
-    /// <summary>Submits a request to the applier and waits for it to complete.</summary>
+    /// <summary>Submits a request to the applier and waits for the result.</summary>
     /// <returns>The resulting position of the state.</returns>
     internal Task<StatePosition> RequestAsync(Action request)
     {
@@ -30,7 +30,7 @@ internal sealed class ReplayHost : IApplierHost
 
     void IApplierHost.Restored(EntryId snapshot, StatePosition position) => _pending.TrySetResult(position);
 
-    void IApplierHost.ApplyHalted(ApplyHaltedException why) => _pending.TrySetException(why);
+    void IApplierHost.ApplyHalted(ApplyHaltedException reason) => _pending.TrySetException(reason);
 
     void IApplierHost.ApplierFailed(Exception bug) => _pending.TrySetException(bug);
 
@@ -45,12 +45,12 @@ internal sealed class ReplayHost : IApplierHost
 
     void IApplierHost.GroupCreated(GroupId group, Membership members, LogIndex at)
     {
-        // The state already records the group, and there is no node to create it on.
+        // The state already records the group, and a replay has no node that could host the group.
     }
 
     void IApplierHost.DigestReported(DigestReport report)
     {
-        // There is no other state to compare with.
+        // A replay takes no part in digest comparison.
     }
 
     void IApplierHost.DigestBegun(LogIndex entry, IStateDigest digest) => digest.Dispose();

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>Specifies where a <see cref="LogReplay"/> stops and which entries it skips.</summary>
+/// <summary>Specifies where a <see cref="LogReplay"/> stops and which entries are skipped.</summary>
 internal sealed record ReplayOptions
 {
     /// <summary>The last entry to apply.</summary>
@@ -15,8 +15,8 @@ internal sealed record ReplayOptions
     internal DateTimeOffset Until { get; init; } = DateTimeOffset.MaxValue;
 
     /// <summary>
-    /// The entries that the log says to skip. A skip command comes after its target, possibly past the stop point, so
-    /// search the whole log with <see cref="LogReplay.SkippedBy"/>.
+    /// The entries that the log marks as skipped. A skip command comes after the skipped entry, possibly past the stop
+    /// point, so search the whole log with <see cref="LogReplay.SkippedBy"/>.
     /// </summary>
     internal IReadOnlyCollection<LogIndex> Skipped { get; init; } = [];
 }

@@ -5,25 +5,25 @@ namespace Graft;
 /// <summary>A batch of commands for the state machine, with the destination of each result.</summary>
 internal sealed class StagedCommands
 {
-    private readonly List<ResultSlot> _places = [];
+    private readonly List<ResultSlot> _slots = [];
     private readonly HashSet<(ulong Session, ulong Sequence)> _numbers = [];
 
     /// <summary>The batch passed to the state machine.</summary>
     internal CommandBatch Batch { get; } = new();
 
     /// <summary>The result slot of each command, in batch order.</summary>
-    internal ReadOnlySpan<ResultSlot> Places => CollectionsMarshal.AsSpan(_places);
+    internal ReadOnlySpan<ResultSlot> Places => CollectionsMarshal.AsSpan(_slots);
 
-    /// <param name="place">The slot for the command's result.</param>
+    /// <param name="slot">The slot for the command's result.</param>
     /// <param name="command">The command.</param>
     /// <param name="at">The log position, timestamp and seed passed to the state machine with the command.</param>
-    internal void Add(ResultSlot place, ReadOnlyMemory<byte> command, in AppliedAt at)
+    internal void Add(ResultSlot slot, ReadOnlyMemory<byte> command, in AppliedAt at)
     {
-        _places.Add(place);
+        _slots.Add(slot);
         Batch.Add(command, at);
-        if (place.Session != 0)
+        if (slot.Session != 0)
         {
-            _numbers.Add((place.Session, place.Sequence));
+            _numbers.Add((slot.Session, slot.Sequence));
         }
     }
 
@@ -33,7 +33,7 @@ internal sealed class StagedCommands
     internal void Clear()
     {
         Batch.Clear();
-        _places.Clear();
+        _slots.Clear();
         _numbers.Clear();
     }
 }

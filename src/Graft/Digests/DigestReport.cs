@@ -25,14 +25,14 @@ internal readonly record struct DigestReport(LogIndex Entry, NodeId Node, UInt12
 
     internal static bool TryRead(ReadOnlySpan<byte> bytes, out DigestReport report)
     {
-        bool isWhole = bytes.Length == Size;
-        report = isWhole
+        bool isValid = bytes.Length == Size;
+        report = isValid
             ? new DigestReport(
                 new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes)),
                 new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
                 BinaryPrimitives.ReadUInt128LittleEndian(bytes[16..])
             )
             : default;
-        return isWhole;
+        return isValid;
     }
 }

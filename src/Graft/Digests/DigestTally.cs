@@ -5,12 +5,11 @@ namespace Graft;
 /// <summary>Collects the state digests that nodes report for the same entries, and compares them.</summary>
 /// <remarks>
 /// The reports are in the log, so every node sees the same ones. The verdict is local and not part of the replicated
-/// state, so it is harmless if two nodes evaluate the reports under different configurations.
+/// state, so two nodes can safely evaluate the reports under different configurations.
 /// </remarks>
 internal sealed class DigestTally
 {
-    // Reports arrive within seconds of their entry. A report that is four or more comparisons late has nothing left to
-    // be compared with.
+    // Reports arrive within seconds of their entry. A report that is four or more comparisons late is discarded.
     private const int EntriesKept = 4;
 
     private readonly SortedDictionary<LogIndex, SortedDictionary<NodeId, UInt128>> _reports = new(
@@ -47,13 +46,13 @@ internal sealed class DigestTally
         UInt128 first = reports.Values.First();
         if (reports.Values.All(digest => digest == first))
         {
-            bool isWhole = true;
+            bool isComplete = true;
             foreach (ref readonly Member member in members.Members)
             {
-                isWhole &= member.IsWitness || reports.ContainsKey(member.Id);
+                isComplete &= member.IsWitness || reports.ContainsKey(member.Id);
             }
 
-            return isWhole ? DigestVerdict.Agree : DigestVerdict.Open;
+            return isComplete ? DigestVerdict.Agree : DigestVerdict.Open;
         }
 
         return MajorityOf(reports, members) is not { } majority ? DigestVerdict.Differ
@@ -77,7 +76,8 @@ internal sealed class DigestTally
             _reports[entry]
                 .GroupBy(static report => report.Value)
                 .Select(static group =>
-                    $"{string.Join(", ", group.Select(static report => report.Key))} {(group.Count() == 1 ? "has" : "have")} {group.Key:x32}"
+                    $"{string.Join(", ", group.Select(static report => report.Key))} "
+                    + $"{(group.Count() == 1 ? "has" : "have")} {group.Key:x32}"
                 )
         );
 

@@ -10,7 +10,7 @@ namespace Graft;
 /// </remarks>
 internal sealed class BackgroundIoQueue : IDisposable
 {
-    // Application code may run on this thread, and may never return.
+    // The wait is limited because application code may run on this thread and never return.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly NodeScheduler _scheduler;
@@ -30,7 +30,7 @@ internal sealed class BackgroundIoQueue : IDisposable
         }
     }
 
-    /// <summary>In simulation, the latency of the next read and the clock that measures it.</summary>
+    /// <summary>In simulation, the latency of the next read and the clock used for the delay.</summary>
     internal (Func<TimeSpan> Time, TimeProvider Clock)? Latency { private get; init; }
 
     /// <summary>Queues work. Thread-safe. Work posted after <see cref="Dispose"/> is dropped.</summary>
@@ -57,7 +57,7 @@ internal sealed class BackgroundIoQueue : IDisposable
     }
 
     /// <summary>
-    /// Queues a read that no later work depends on. In simulation the read is delayed, and other work may overtake it.
+    /// Queues a read that no later work depends on. In simulation the read is delayed, so later work may run first.
     /// </summary>
     internal void PostRead(Action read)
     {
@@ -72,8 +72,8 @@ internal sealed class BackgroundIoQueue : IDisposable
     }
 
     /// <summary>
-    /// Waits for the posted work to finish, up to a timeout. The thread is a background thread, so it doesn't keep the
-    /// process alive.
+    /// Waits for the posted work to finish, up to a timeout. Work that runs longer is on a background thread and
+    /// doesn't keep the process alive.
     /// </summary>
     public void Dispose()
     {

@@ -3,7 +3,7 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Synchronous writes to a log that has no other writer, either before a node starts or while it is offline.
+/// Synchronous writes to a log that has no other writer, because the node is offline or has not started yet.
 /// </summary>
 internal static class LogWrites
 {
@@ -12,7 +12,7 @@ internal static class LogWrites
     internal static void MakeDurable(this WriteAheadLog log, LogWrite write) => log.MakeDurable([write]);
 
     /// <summary>
-    /// Writes all of the writes as one batch with one fsync. This is atomic unless they exceed the batch size.
+    /// Stores the writes as one batch with one fsync. The operation is atomic unless the writes exceed the batch size.
     /// </summary>
     /// <exception cref="IOException">The disk is full.</exception>
     internal static void MakeDurable(this WriteAheadLog log, IReadOnlyCollection<LogWrite> writes)
@@ -29,7 +29,9 @@ internal static class LogWrites
 
             if (outcome == StageOutcome.NoSpace)
             {
-                throw new IOException("The disk is full. Free some space and start the node again; nothing is lost.");
+                throw new IOException(
+                    "The disk is full. Free some disk space and restart the node. No data has been lost."
+                );
             }
         }
 

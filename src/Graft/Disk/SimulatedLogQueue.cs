@@ -4,11 +4,11 @@ using Graft.Storage;
 
 namespace Graft;
 
-/// <summary>A log queue that does its disk I/O in turns of the simulated scheduler.</summary>
+/// <summary>A log queue whose disk I/O runs as actor turns on the simulated scheduler.</summary>
 /// <remarks>
-/// Drives the same <see cref="BatchWriter"/> as the thread of a <see cref="LogWriter"/>. Disk latency comes from when
-/// the scheduler grants the turn, or from a configured duration. Writes that arrive meanwhile join the next batch, as
-/// in production.
+/// Drives the same <see cref="BatchWriter"/> as the thread of a <see cref="LogWriter"/>. Disk latency is simulated by
+/// the scheduler's delay in running the turn, or by a configured duration. Writes that arrive meanwhile join the next
+/// batch, as in production.
 /// </remarks>
 internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
 {
@@ -16,11 +16,11 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
     private readonly DeadlineQueue _deadlines;
     private readonly Borrower _borrower;
 
-    // Whether a batch is being fsynced, and whether its simulated latency has elapsed.
+    // Whether a batch is being fsynced, and whether the simulated fsync latency has elapsed.
     private bool _isFlushing;
     private bool _isFlushed;
 
-    // The time at which the log counts as idle. Never while there are writes.
+    // The time at which the log counts as idle, or Instant.Never while there are writes.
     private Instant _idleAt = Instant.Never;
     private bool _isClosed;
 
@@ -37,7 +37,7 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
         _borrower = new Borrower(this);
     }
 
-    /// <summary>The latency of the next fsync and the clock that measures it.</summary>
+    /// <summary>The latency of the next fsync and the clock used for the delay.</summary>
     internal (Func<TimeSpan> Time, TimeProvider Clock)? Latency { private get; init; }
 
     /// <inheritdoc cref="NodeSeams.DiskCalls"/>
@@ -125,7 +125,7 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
         Schedule();
     }
 
-    // Do one preparation step per turn, so that new writes go before the next step.
+    // Do one step of the log's preparation work per turn, so that new writes are handled before the next step.
     private void RunIdle()
     {
         bool isIdle = _deadlines.Now >= _idleAt;

@@ -13,7 +13,7 @@ internal sealed class ApplyWork
     /// <summary>The outcome of each applied entry, in order.</summary>
     internal List<EntryOutcome> Outcomes { get; } = [];
 
-    /// <summary>The sequence number of this batch within its group.</summary>
+    /// <summary>The sequence number of this batch within the group.</summary>
     internal ulong Number { get; set; }
 
     /// <summary>The clock timestamp at which the batch was submitted.</summary>
@@ -29,8 +29,8 @@ internal sealed class ApplyWork
     internal bool HasCommands { get; set; }
 
     /// <summary>
-    /// The approximate size of the entries in the log. Includes overhead, because a witness's header-only entries also
-    /// fill its disk.
+    /// The approximate size of the entries in the log. Includes per-entry overhead, because a witness's header-only
+    /// entries also use disk space.
     /// </summary>
     internal long Bytes
     {

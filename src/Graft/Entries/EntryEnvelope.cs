@@ -111,8 +111,8 @@ internal readonly record struct EntryEnvelope(
         return bytes[1] == FlagsOf(hasSession, envelope.Session);
     }
 
-    // The flag is redundant on purpose: a version without single-write sessions must halt here, rather than reject a
-    // command that other nodes execute.
+    // The IsSingle flag is redundant on purpose: a version without single-write sessions must halt on the unknown flag,
+    // rather than reject a command that other nodes execute.
     private static byte FlagsOf(bool hasSession, ulong session) =>
         hasSession ? (byte)(HasSession | (SingleWrite.Is(session) ? IsSingle : 0)) : (byte)0;
 }

@@ -5,7 +5,7 @@ namespace Graft;
 /// <summary>The outcome of one committed entry.</summary>
 /// <param name="Entry">The entry.</param>
 /// <param name="Refusal">
-/// Why the command was not executed. None if it was executed, now or on an earlier attempt.
+/// The reason that the command was rejected. None if the command was executed, now or on an earlier attempt.
 /// </param>
 /// <param name="Index">
 /// The index at which the command took effect. Earlier than the entry if the entry is a duplicate.

@@ -22,34 +22,34 @@ public static class EntryText
         ArgumentNullException.ThrowIfNull(describe);
         if (kind == EntryKind.NoOp)
         {
-            return "a leader's term begins";
+            return "new leader term";
         }
 
         if (kind == EntryKind.Membership)
         {
             return MembershipCodec.TryRead(payload.Span, out Membership members, out _)
                 ? $"members: {members}"
-                : "members, in a form that isn't known here";
+                : "membership change in an unknown format";
         }
 
         if (!EntryEnvelope.TryRead(payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command))
         {
-            return "written by a newer program, or a witness's, which has no content";
+            return "unreadable entry (written by a newer version, or stored on a witness without its payload)";
         }
 
         return envelope.Form switch
         {
             WriteForm.Command => describe(command),
-            WriteForm.OpenSession => "a client's session is opened",
-            WriteForm.CloseSession => $"session {envelope.Session} is closed",
-            WriteForm.KeepAlive => $"session {envelope.Session} is in use",
-            WriteForm.Fence => $"number {envelope.Sequence} of session {envelope.Session} is settled",
+            WriteForm.OpenSession => "open client session",
+            WriteForm.CloseSession => $"close session {envelope.Session}",
+            WriteForm.KeepAlive => $"keep session {envelope.Session} alive",
+            WriteForm.Fence => $"fence sequence number {envelope.Sequence} of session {envelope.Session}",
             WriteForm.Announce when command.Length >= 8 =>
-                $"{new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(command.Span))} is reached at {Encoding.UTF8.GetString(command.Span[8..])}",
-            WriteForm.CompareStates => "nodes compare their states",
-            WriteForm.ReportDigest => "a node says what its state comes to",
-            WriteForm.SkipEntry when SkipCommand.TryRead(command.Span, out LogIndex skipped) =>
-                $"entry {skipped} is passed over",
+                $"set address of {new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(command.Span))} to "
+                    + $"{Encoding.UTF8.GetString(command.Span[8..])}",
+            WriteForm.CompareStates => "compare replica states",
+            WriteForm.ReportDigest => "report state digest",
+            WriteForm.SkipEntry when SkipCommand.TryRead(command.Span, out LogIndex skipped) => $"skip entry {skipped}",
             _ => envelope.Form.ToString(),
         };
     }

@@ -5,8 +5,8 @@ namespace Graft;
 /// <summary>The progress of a group's state.</summary>
 /// <param name="Applied">The last applied entry.</param>
 /// <param name="Durable">
-/// The index up to which the log may be compacted, because the state either survives a power loss up to here or doesn't
-/// need to.
+/// The index up to which the log may be compacted. An on-disk state survives a power loss up to this index. An
+/// in-memory state sets no limit.
 /// </param>
 /// <param name="SessionClock">The value of the session clock.</param>
 /// <param name="LogTime">The timestamp of the last command, in 100 ns units since 1970-01-01.</param>

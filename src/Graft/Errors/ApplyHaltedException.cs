@@ -9,18 +9,18 @@ namespace Graft;
 /// <remarks>
 /// An error in the command itself should be returned as a result, which is the same on every node. An exception is
 /// treated as a local failure (disk, memory or code), and continuing would make this node's state diverge from the
-/// others. If all nodes halt at the same entry and no version of the application can apply it, call
-/// <see cref="GraftGroup.SkipAsync"/> to make all nodes skip it.
+/// others. If all nodes halt at the same entry and no version of the application can apply that entry, call
+/// <see cref="GraftGroup.SkipAsync"/> to skip the entry on all nodes.
 /// </remarks>
 public sealed class ApplyHaltedException : GraftException
 {
-    private const string Resume =
-        "Nothing is skipped: remove the cause and start the node again, and it goes on from there.";
+    private const string Resume = "No entry is skipped. Fix the cause and restart the node to resume from that point.";
 
     /// <summary>Creates an exception for a failure that was not caused by an entry.</summary>
     internal ApplyHaltedException(GroupId group, LogIndex index, string machine, Exception cause)
         : base(
-            $"{group} applies nothing from entry {index} on: its state machine {machine} failed. {Sentence(cause)} {Resume}",
+            $"{group} has stopped applying the log at entry {index}: its state machine {machine} failed. "
+                + $"{Sentence(cause)} {Resume}",
             cause
         ) => (Group, Index) = (group, index);
 
@@ -36,8 +36,8 @@ public sealed class ApplyHaltedException : GraftException
         : base(Describe(group, first, last, machine, cause, onDisk), cause) =>
         (Group, Index, FirstSuspect, LastSuspect) = (group, onDisk ?? first, first, last);
 
-    internal ApplyHaltedException(GroupId group, LogIndex index, string why)
-        : base($"{group} applies nothing from entry {index} on. {why}") => (Group, Index) = (group, index);
+    internal ApplyHaltedException(GroupId group, LogIndex index, string reason)
+        : base($"{group} has stopped applying the log at entry {index}. {reason}") => (Group, Index) = (group, index);
 
     /// <summary>Gets the group that has stopped applying entries on this node.</summary>
     public GroupId Group { get; }
@@ -68,17 +68,20 @@ public sealed class ApplyHaltedException : GraftException
     {
         string where = first == last ? $"at entry {first}" : $"in entries {first} to {last}";
         string failed =
-            $"{group} applies nothing from entry {onDisk ?? first} on: its state machine {machine} failed {where}. {Sentence(cause)}";
+            $"{group} has stopped applying the log at entry {onDisk ?? first}: "
+            + $"its state machine {machine} failed {where}. {Sentence(cause)}";
         return cause is UnknownCommandException
-                ? $"{failed} It goes on by itself then. If the newer program was given up for good, {Skip(first)}"
-            : first != last ? $"{failed} {Resume} If it fails at the same entry each time, correct the state machine."
-            : $"{failed} {Resume} If it fails at the same entry each time, correct the state machine. If no version of it can apply the entry, {Skip(first)}";
+                ? $"{failed} The node then resumes automatically. If the newer version was permanently rolled "
+                    + $"back, {Skip(first)}"
+            : first != last ? $"{failed} {Resume} If the same entry fails every time, fix the state machine."
+            : $"{failed} {Resume} If the same entry fails every time, fix the state machine. "
+                + $"If no version of the state machine can apply the entry, {Skip(first)}";
     }
 
-    // Ends the application's message with punctuation, because more text follows it.
+    // Ends the application's message with punctuation, because more text follows.
     private static string Sentence(Exception cause) =>
         cause.Message is [.., '.' or '!' or '?' or ')'] or "" ? cause.Message : $"{cause.Message}.";
 
     private static string Skip(LogIndex entry) =>
-        $"'graft log skip {entry}' has all nodes go on without it. More: 'graft help crash-loop'.";
+        $"run 'graft log skip {entry}' to skip the entry on all nodes. See 'graft help crash-loop'.";
 }

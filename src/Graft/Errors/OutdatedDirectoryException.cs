@@ -8,11 +8,13 @@ namespace Graft;
 /// </summary>
 public sealed class OutdatedDirectoryException : GraftException
 {
-    internal OutdatedDirectoryException(NodeId by, string what)
+    internal OutdatedDirectoryException(NodeId by, string details)
         : base(
-            $"The data directory of this node is older than what {by} has heard from it. {what} An old copy was put back, a copy runs beside the original, or the disk has lost what "
-                + "it had confirmed. The node no longer knows what it has voted for and acknowledged, and could undo confirmed writes. Empty the directory and let the node join as a new one. "
-                + "Only if a majority of the nodes is lost, keep this directory: a recovery may need it."
+            $"The data directory of this node is older than what {by} has already seen from this node. {details} "
+                + "Either an old copy of the directory was restored, a copy is running alongside the original, or "
+                + "the disk has lost fsynced data. The node has forgotten votes and acknowledgments, and could undo "
+                + "committed writes. Empty the directory and add the node as a new member. Keep the directory only "
+                + "if a majority of the nodes is lost, because a recovery may need it."
         ) => By = by;
 
     /// <summary>Gets the node that detected the stale directory.</summary>

@@ -4,14 +4,16 @@ namespace Graft;
 
 /// <summary>
 /// The exception that is thrown when the cluster was recovered from a lost quorum without this node
-/// (docs/internals/recovery.md). The node stops serving requests. Wipe its data directory and add it as a new member.
+/// (docs/internals/recovery.md). The node stops serving requests. Wipe the data directory and add the node as a new
+/// member.
 /// </summary>
 public sealed class SupersededException : GraftException
 {
     internal SupersededException(NodeId by, Epoch own, Epoch other)
         : base(
-            $"{by} belongs to epoch {other} of the cluster, this node to {own}: the cluster was recovered from a lost quorum without it. "
-                + "What it has may never be served or sent again. Wipe its data directory and let it join as a new node."
+            $"The cluster was recovered from a lost quorum without this node: {by} is in epoch {other}, but this "
+                + $"node is in epoch {own}. The data on this node must never be served or replicated again. "
+                + "Wipe its data directory and add the node as a new member."
         ) => (Own, Other) = (own, other);
 
     /// <summary>Gets the epoch that this node belongs to.</summary>

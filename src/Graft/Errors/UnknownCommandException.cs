@@ -3,11 +3,13 @@ namespace Graft;
 /// <summary>
 /// Thrown for a committed command that the proposing application could deserialize but this one cannot.
 /// </summary>
-internal sealed class UnknownCommandException(Type type, string? why)
+internal sealed class UnknownCommandException(Type type, string? reason)
     : Exception(
-        $"This node's program can't read the command there as a whole {type.Name}, and the one that proposed it could. "
-            + $"{why ?? "Its type is unknown."} If a newer program proposed it, update the program of this node. "
-            + $"If {type.Name} was changed, have it read its old commands too: [JsonPropertyName] keeps the old name of a "
-            + "member, a new parameter needs a default value, and a derived type keeps its discriminator "
-            + "('graft help library')."
+        $"The application on this node cannot fully deserialize the command as {type.Name}, although the "
+            + "application that proposed the command could. "
+            + $"{reason ?? "Its type is unknown."} "
+            + $"If a newer version proposed the command, upgrade the application on this node. If {type.Name} was "
+            + "changed, it must still be able to read old commands: use [JsonPropertyName] to keep the old name of "
+            + "a member, give each new parameter a default value, and keep the discriminator of each derived type "
+            + "(see 'graft help library')."
     );

@@ -4,7 +4,7 @@ namespace Graft;
 
 /// <summary>An external program's response to a command or query.</summary>
 /// <param name="Status">Zero on success; otherwise the program's exit status, or 1.</param>
-/// <param name="Output">The program's output, or its error message if it rejected the request.</param>
+/// <param name="Output">The program's output, or the error message if the program rejected the request.</param>
 public readonly record struct ExternalAnswer(byte Status, ReadOnlyMemory<byte> Output)
 {
     /// <summary>
@@ -22,15 +22,18 @@ public readonly record struct ExternalAnswer(byte Status, ReadOnlyMemory<byte> O
     /// </summary>
     /// <param name="answer">The response bytes. They are not copied.</param>
     /// <exception cref="ArgumentException">
-    /// The response is empty, so it did not come from an external program. A non-empty response from another kind of
+    /// The response is empty, which an external program's response never is. A non-empty response from another kind of
     /// state machine cannot be detected.
     /// </exception>
     public static ExternalAnswer Read(ReadOnlyMemory<byte> answer) =>
         answer.IsEmpty
-            ? throw new ArgumentException("The answer is empty, so it isn't a program's.", nameof(answer))
+            ? throw new ArgumentException(
+                "The response is empty, so it did not come from an external program.",
+                nameof(answer)
+            )
             : new ExternalAnswer(answer.Span[0], answer[1..]);
 
-    internal static ExternalAnswer Refusal(byte status, string why) => new(status, Encoding.UTF8.GetBytes(why));
+    internal static ExternalAnswer Refusal(byte status, string message) => new(status, Encoding.UTF8.GetBytes(message));
 
     internal byte[] Encode()
     {

@@ -24,7 +24,7 @@ public sealed class ExternalOptions
     /// <summary>Gets or sets the time limit for one run of the program or for one response. Must be positive.</summary>
     /// <remarks>
     /// If a command times out, the program has failed and the node stops applying entries. If a query times out, that
-    /// query fails and a run-once program is killed. A long-lived program keeps running, and requests resume once its
+    /// query fails and a run-once program is killed. A long-lived program keeps running, and requests resume once the
     /// late response arrives. The next request waits for that response for up to this time limit, and otherwise times
     /// out too. The default is one minute: only this state machine waits for the program, but a hung program must be
     /// detected eventually.
@@ -34,7 +34,8 @@ public sealed class ExternalOptions
     /// <summary>
     /// Gets or sets the maximum size in bytes of one run's output or of one line. Must be positive; the default is 16
     /// MiB. The output is buffered in memory. Exceeding the limit is a failure, like exceeding <see cref="Timeout"/>,
-    /// except that a long-lived program then receives no further requests, even if it was responding to a query.
+    /// except that a long-lived program then receives no further requests, even if the output was the response to a
+    /// query.
     /// </summary>
     public int OutputBytesMax { get; set; } = 16 << 20;
 
@@ -50,7 +51,8 @@ public sealed class ExternalOptions
         if (Timeout <= TimeSpan.Zero || OutputBytesMax < 1 || Id?.Length is 0 or > 256)
         {
             throw new ArgumentException(
-                $"Timeout ({Timeout}) and OutputBytesMax ({OutputBytesMax}) must be above zero, and Id, if there is one, have from 1 to 256 characters.",
+                $"Timeout ({Timeout}) and OutputBytesMax ({OutputBytesMax}) must be positive, and Id, if set, must "
+                    + "be 1 to 256 characters long.",
                 paramName: null
             );
         }

@@ -1,8 +1,8 @@
 namespace Graft;
 
 /// <summary>
-/// The exception that is thrown when an external state machine program violates its protocol. It is unknown whether the
-/// program executed the request.
+/// The exception that is thrown when an external state machine program violates the protocol. The program may or may
+/// not have executed the request.
 /// </summary>
 public sealed class ExternalProgramException : GraftException
 {
@@ -12,6 +12,6 @@ public sealed class ExternalProgramException : GraftException
     internal ExternalProgramException(string message, Exception inner)
         : base(message, inner) { }
 
-    /// <summary>Whether the program only timed out, so that its response may still arrive.</summary>
+    /// <summary>Whether the program only timed out, so that the response may still arrive.</summary>
     internal bool IsLate { get; init; }
 }

@@ -6,8 +6,8 @@ namespace Graft;
 /// <remarks>
 /// Like any state machine, the program must be deterministic: the same commands in the same order must produce the same
 /// state and results on every node. Callers decode results with <see cref="ExternalAnswer.Read"/>. If the program
-/// cannot be started, exits unexpectedly or violates the protocol, its group halts on this node
-/// (<see cref="ApplyHaltedException"/>), because it is unknown whether the last request was executed.
+/// cannot be started, exits unexpectedly or violates the protocol, the group halts on this node
+/// (<see cref="ApplyHaltedException"/>), because the outcome of the last request is unknown.
 /// </remarks>
 public static class ExternalStateMachine
 {
@@ -20,7 +20,7 @@ public static class ExternalStateMachine
     /// runs the program with <c>type</c> 1, which must reset the state to empty, and then reapplies the whole log. A
     /// command or query that is not UTF-8, or that exceeds 120,000 bytes as a JSON string, is rejected with status 1.
     /// </remarks>
-    /// <param name="path">The path of the program. It is not resolved until the group starts.</param>
+    /// <param name="path">The path of the program. The path is not resolved until the group starts.</param>
     /// <param name="options">Options for running the program, or null for the defaults.</param>
     /// <exception cref="ArgumentException">The path is empty, or an option is out of range.</exception>
     public static IStateMachine Once(string path, ExternalOptions? options = null)
@@ -30,14 +30,14 @@ public static class ExternalStateMachine
     }
 
     /// <summary>
-    /// Creates a state machine backed by a program that runs as long as the node does and exchanges JSON lines over its
+    /// Creates a state machine backed by a program that runs as long as the node does and exchanges JSON lines over
     /// standard input and output.
     /// </summary>
     /// <remarks>
-    /// The program declares in its <c>hello</c> response whether it supports snapshots and digests. When the node
-    /// stops, the program's input is closed, and it is killed if it doesn't exit within a few seconds.
+    /// The program declares support for snapshots and digests in its <c>hello</c> response. When the node stops, the
+    /// program's standard input is closed. A program that doesn't exit within a few seconds is killed.
     /// </remarks>
-    /// <param name="path">The path of the program. It is not resolved until the group starts.</param>
+    /// <param name="path">The path of the program. The path is not resolved until the group starts.</param>
     /// <param name="options">Options for running the program, or null for the defaults.</param>
     /// <exception cref="ArgumentException">The path is empty, or an option is out of range.</exception>
     public static IStateMachine LongLived(string path, ExternalOptions? options = null)

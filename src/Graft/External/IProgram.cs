@@ -1,16 +1,18 @@
 namespace Graft;
 
-/// <summary>A running external program. Disposing it closes its input, and kills it if it doesn't exit.</summary>
+/// <summary>
+/// A running external program. Disposal closes standard input, and kills a program that doesn't exit.
+/// </summary>
 internal interface IProgram : IAsyncDisposable
 {
     /// <summary>Writes to the program's input. Each line must end with a line feed.</summary>
-    /// <exception cref="ExternalProgramException">The program no longer reads its input.</exception>
+    /// <exception cref="ExternalProgramException">The program has stopped reading from standard input.</exception>
     ValueTask WriteAsync(ReadOnlyMemory<byte> lines);
 
     /// <summary>
-    /// Reads the next line of output, without its terminator. The result is valid until the next call.
+    /// Reads the next line of output, without the line terminator. The result is valid until the next call.
     /// </summary>
-    /// <param name="cancellation">Cancels the wait. If the line arrives later, the next call returns it.</param>
+    /// <param name="cancellation">Cancels the wait. A line that arrives later is returned by the next call.</param>
     /// <exception cref="ExternalProgramException">
     /// The read timed out (<see cref="ExternalProgramException.IsLate"/>), the output has ended, or the line is too
     /// long.

@@ -8,7 +8,7 @@ namespace Graft;
 /// A state machine backed by a long-lived program that exchanges JSON lines (docs/reference/external-machines.md).
 /// </summary>
 /// <remarks>
-/// Sends one request at a time and waits for its response. After a protocol violation, no further requests are sent.
+/// Sends one request at a time and waits for the response. After a protocol violation, no further requests are sent.
 /// </remarks>
 internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? envelope = null)
     : IStateMachine,
@@ -26,7 +26,7 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
     private ExternalProgramException? _broken;
 
     // Outstanding responses to abandoned queries. They must be drained before the next request.
-    private int _owed;
+    private int _outstandingResponses;
     private bool _hasSnapshots;
     private bool _hasDigests;
 
@@ -41,12 +41,14 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             json.WriteNumber("group", context.Group.Value);
         });
         if (
-            !hello.RootElement.TryGetProperty("protocol", out JsonElement spoken)
-            || !spoken.TryGetInt32(out int protocol)
+            !hello.RootElement.TryGetProperty("protocol", out JsonElement version)
+            || !version.TryGetInt32(out int protocol)
             || protocol != Protocol
         )
         {
-            throw Break($"it answers a hello of protocol {Protocol} with {hello.RootElement}");
+            throw ProtocolViolation(
+                $"the response to a hello request must specify protocol {Protocol}, but was {hello.RootElement}"
+            );
         }
 
         _hasSnapshots = IsTrue(hello.RootElement, "snapshot");
@@ -109,7 +111,10 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         JsonElement answers = Property(reply, "answers", JsonValueKind.Array);
         if (answers.GetArrayLength() != batch.Count)
         {
-            throw Break($"it was told {batch.Count} commands and gives {answers.GetArrayLength()} answers");
+            throw ProtocolViolation(
+                $"the program was sent {batch.Count} commands, but returned {answers.GetArrayLength()} results "
+                    + "in \"answers\""
+            );
         }
 
         for (int i = 0; i < batch.Count; i++)
@@ -128,7 +133,7 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         using JsonDocument reply = await RequestAsync(
             "query",
             json => ExternalText.Write(json, "data", data.Span),
-            isQuestion: true,
+            isQuery: true,
             cancellation
         );
         return AnswerIn(reply.RootElement.TryGetProperty("answer", out JsonElement answer) ? answer : reply.RootElement)
@@ -140,7 +145,7 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         if (!_hasSnapshots)
         {
             throw new NotSupportedException(
-                $"{host} takes no snapshots (it said so in its hello); its log stays whole."
+                $"{host} does not support snapshots (according to its hello response), so the log is never compacted."
             );
         }
 
@@ -156,7 +161,10 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
                 || isText == !isChunkText
             )
             {
-                throw Break($"it gives no chunk of a snapshot, or one unlike those before: {Shorten(reply)}");
+                throw ProtocolViolation(
+                    "a snapshot response must contain a chunk in the same encoding as the earlier chunks, but was "
+                        + $"{Shorten(reply)}"
+                );
             }
 
             isText = isChunkText;
@@ -175,7 +183,9 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         ReadOnlyMemory<byte> rest = content.GetBuffer().AsMemory(0, checked((int)content.Length));
         if (rest.IsEmpty || rest.Span[0] > 1)
         {
-            throw new ExternalProgramException("The snapshot was written by another state machine.");
+            throw new ExternalProgramException(
+                "The snapshot cannot be restored, because it was written by a different kind of state machine."
+            );
         }
 
         bool isText = rest.Span[0] == 1;
@@ -193,7 +203,9 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             });
             if (!IsTrue(reply.RootElement, "ok"))
             {
-                throw Break($"it answers a restore with {Shorten(reply)}");
+                throw ProtocolViolation(
+                    $"the response to a restore request must contain \"ok\": true, but was {Shorten(reply)}"
+                );
             }
 
             if (isEnd)
@@ -226,7 +238,7 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
     private async ValueTask<JsonDocument> RequestAsync(
         string operation,
         Action<Utf8JsonWriter> write,
-        bool isQuestion = false,
+        bool isQuery = false,
         CancellationToken cancellation = default
     )
     {
@@ -235,10 +247,10 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             throw broken;
         }
 
-        bool isAsked = false;
+        bool isSent = false;
         try
         {
-            for (; _owed > 0; _owed--)
+            for (; _outstandingResponses > 0; _outstandingResponses--)
             {
                 await _program!.ReadLineAsync(cancellation);
             }
@@ -248,22 +260,22 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
                 await _program!.WriteAsync(Line(operation, write));
             }
 
-            isAsked = true;
+            isSent = true;
             ReadOnlyMemory<byte> line = await _program!.ReadLineAsync(cancellation);
             JsonDocument reply = Parse(line);
             if (reply.RootElement.TryGetProperty("fatal", out JsonElement fatal))
             {
-                throw Break($"it says that it can't go on: {fatal}");
+                throw ProtocolViolation($"the program reported a fatal error: {fatal}");
             }
 
             return reply;
         }
-        catch (Exception late)
-            when (isQuestion && late is OperationCanceledException or ExternalProgramException { IsLate: true })
+        catch (Exception exception)
+            when (isQuery && exception is OperationCanceledException or ExternalProgramException { IsLate: true })
         {
-            // A query changes no state, so only its caller fails. The next request must still wait for the late
+            // A query changes no state, so only the query's caller fails. The next request must still wait for the late
             // response.
-            _owed += isAsked ? 1 : 0;
+            _outstandingResponses += isSent ? 1 : 0;
             throw;
         }
         catch (ExternalProgramException failure)
@@ -294,25 +306,28 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         JsonDocument document;
         try
         {
-            // Copy the line: its buffer is reused by the next read.
+            // Copy the line, because the next read reuses the buffer.
             document = JsonDocument.Parse(line.ToArray());
         }
         catch (JsonException malformed)
         {
-            throw Break(
-                $"it writes a line that isn't JSON: {Shorten(Encoding.UTF8.GetString(line.Span))} ({malformed.Message})"
+            throw ProtocolViolation(
+                $"the program wrote a line that is not valid JSON: {Shorten(Encoding.UTF8.GetString(line.Span))} "
+                    + $"({malformed.Message})"
             );
         }
 
         return document.RootElement.ValueKind == JsonValueKind.Object
             ? document
-            : throw Break($"it writes a line that is no object: {Shorten(document)}");
+            : throw ProtocolViolation($"the program wrote a line that is not a JSON object: {Shorten(document)}");
     }
 
     private JsonElement Property(JsonDocument reply, string name, JsonValueKind kind) =>
         reply.RootElement.TryGetProperty(name, out JsonElement value) && value.ValueKind == kind
             ? value
-            : throw Break($"its answer has no \"{name}\", or not of kind {kind}: {Shorten(reply)}");
+            : throw ProtocolViolation(
+                $"the response must have a property \"{name}\" of type {kind}, but was {Shorten(reply)}"
+            );
 
     private ExternalAnswer AnswerIn(JsonElement answer)
     {
@@ -334,13 +349,14 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
             }
         }
 
-        throw Break(
-            $"it gives an answer that is neither a string, nor base64, nor an error: {Shorten(answer.GetRawText())}"
+        throw ProtocolViolation(
+            "a result must be a string or an object with \"base64\" or \"error\", but was "
+                + $"{Shorten(answer.GetRawText())}"
         );
     }
 
-    private ExternalProgramException Break(string what) =>
-        _broken = new ExternalProgramException($"{host} breaks the protocol: {what}.");
+    private ExternalProgramException ProtocolViolation(string details) =>
+        _broken = new ExternalProgramException($"{host} violated the protocol: {details}.");
 
     // A MemoryStream never blocks, so write synchronously.
     private static void Append(MemoryStream content, byte[] chunk) => content.Write(chunk);

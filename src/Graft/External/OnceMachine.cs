@@ -45,11 +45,12 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options)
             _id = $"{_id}-{context.Group}";
         }
 
-        ExternalAnswer begun = await EvaluateAsync(default, Init);
-        if (begun.IsError)
+        ExternalAnswer result = await EvaluateAsync(default, Init);
+        if (result.IsError)
         {
             throw new ExternalProgramException(
-                $"{host} didn't begin (type {Init}): it ended with status {begun.Status}. {begun.Text}"
+                $"{host} failed to initialize (request type {Init}): it exited with status "
+                    + $"{result.Status}. {result.Text}"
             );
         }
     }
@@ -80,12 +81,13 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options)
 
     public ValueTask<IStateImage> CaptureAsync() =>
         throw new NotSupportedException(
-            "A program that is run once for each evaluation takes no snapshots; its log stays whole."
+            "A program that runs once per request does not support snapshots, so the log is never compacted."
         );
 
     public ValueTask RestoreAsync(Stream image) =>
         throw new NotSupportedException(
-            "A program that is run once for each evaluation can't take a snapshot's state. It was written by another state machine."
+            "A program that runs once per request cannot restore a snapshot. "
+                + "The snapshot was written by a different kind of state machine."
         );
 
     // If left running, the program would write to the state of the node's next incarnation.
@@ -119,7 +121,8 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options)
         {
             return ExternalAnswer.Refusal(
                 1,
-                $"It has {encoded.WrittenCount} bytes in JSON; an argument takes {DataBytesMax}. A long-lived program takes more."
+                $"It has {encoded.WrittenCount} bytes in JSON; an argument takes {DataBytesMax}. "
+                    + "A long-lived program takes more."
             );
         }
 
@@ -129,7 +132,8 @@ internal sealed class OnceMachine(IProgramHost host, ExternalOptions options)
             0 => new ExternalAnswer(0, end.Output),
             > 0 and <= StatusMax => new ExternalAnswer((byte)end.Status, end.Errors),
             _ => throw new ExternalProgramException(
-                $"{host} ended with status {end.Status}: it was killed or couldn't run. {Encoding.UTF8.GetString(end.Errors.Span).Trim()}"
+                $"{host} was killed or could not be run (exit status {end.Status}). "
+                    + $"{Encoding.UTF8.GetString(end.Errors.Span).Trim()}"
             ),
         };
     }

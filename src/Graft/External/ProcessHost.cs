@@ -4,13 +4,13 @@ using System.Diagnostics;
 namespace Graft;
 
 /// <summary>
-/// Runs external programs as real processes. Its continuations run on the thread pool, so it is used only in
+/// Runs external programs as real processes. Continuations run on the thread pool, so this class is used only in
 /// production, never in simulation.
 /// </summary>
 internal sealed class ProcessHost(string path, ExternalOptions options) : IProgramHost
 {
-    // After a program exits, its output is already in the pipes. If draining takes longer than this, another process
-    // holds them open.
+    // After a program exits, all of its output is already in the pipes. If draining takes longer than this, another
+    // process is holding the pipes open.
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     public async ValueTask<ProgramEnd> RunAsync(string argument, CancellationToken cancellation)
@@ -24,27 +24,28 @@ internal sealed class ProcessHost(string path, ExternalOptions options) : IProgr
             Task<byte[]> output = ReadAsync(process, process.StandardOutput.BaseStream);
             Task<byte[]> errors = ReadAsync(process, process.StandardError.BaseStream);
             await process.WaitForExitAsync(either.Token);
-            byte[] said = await output.WaitAsync(DrainTimeout, TimeProvider.System, CancellationToken.None);
+            byte[] stdout = await output.WaitAsync(DrainTimeout, TimeProvider.System, CancellationToken.None);
             return new ProgramEnd(
                 process.ExitCode,
-                said,
+                stdout,
                 await errors.WaitAsync(DrainTimeout, TimeProvider.System, CancellationToken.None)
             );
         }
-        catch (OperationCanceledException slow)
+        catch (OperationCanceledException exception)
         {
             throw cancellation.IsCancellationRequested
-                ? new ExternalProgramException($"{path} was killed, because this node is stopping.", slow)
+                ? new ExternalProgramException($"{path} was killed, because this node is stopping.", exception)
                 : new ExternalProgramException(
-                    $"{path} took longer than {options.Timeout.TotalSeconds:0.#} s and was killed.",
-                    slow
+                    $"{path} timed out after {options.Timeout.TotalSeconds:0.#} s and was killed.",
+                    exception
                 );
         }
-        catch (TimeoutException held)
+        catch (TimeoutException exception)
         {
             throw new ExternalProgramException(
-                $"{path} has ended, and something that it started goes on and holds its output open. Have it end with what it starts.",
-                held
+                $"{path} has exited, but a child process is still running and holding its output open. "
+                    + "The program must stop its child processes before exiting.",
+                exception
             );
         }
         finally
@@ -66,7 +67,7 @@ internal sealed class ProcessHost(string path, ExternalOptions options) : IProgr
                 process.Kill(entireProcessTree: true);
             }
         }
-        catch (Exception gone) when (gone is InvalidOperationException or Win32Exception)
+        catch (Exception exception) when (exception is InvalidOperationException or Win32Exception)
         {
             // The process has already exited or is no longer accessible.
         }
@@ -129,7 +130,8 @@ internal sealed class ProcessHost(string path, ExternalOptions options) : IProgr
         if (all.Length > options.OutputBytesMax)
         {
             throw new ExternalProgramException(
-                $"{path} wrote more than {options.OutputBytesMax} bytes and was killed."
+                $"{path} was killed, because its output exceeded the limit of {options.OutputBytesMax} bytes "
+                    + $"(OutputBytesMax)."
             );
         }
     }

@@ -10,7 +10,7 @@ internal sealed class ProcessProgram : IProgram
 {
     private const int ErrorsKept = 4 << 10;
 
-    // Shorter than a stopping group waits for its state machine, so that no process is left running.
+    // Shorter than the time that a stopping group waits for the state machine, so that no process is left running.
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(3);
 
     private readonly string _path;
@@ -41,7 +41,10 @@ internal sealed class ProcessProgram : IProgram
         catch (Exception failure)
             when (failure is IOException or OperationCanceledException or InvalidOperationException)
         {
-            throw new ExternalProgramException($"{_path} doesn't read what it's told. {DescribeErrors()}", failure);
+            throw new ExternalProgramException(
+                $"{_path} is not reading its standard input. {DescribeErrors()}",
+                failure
+            );
         }
     }
 
@@ -64,11 +67,11 @@ internal sealed class ProcessProgram : IProgram
             {
                 read = await _output.ReadAsync(either.Token);
             }
-            catch (OperationCanceledException slow) when (!cancellation.IsCancellationRequested)
+            catch (OperationCanceledException exception) when (!cancellation.IsCancellationRequested)
             {
                 throw new ExternalProgramException(
-                    $"{_path} didn't answer in {_options.Timeout.TotalSeconds:0.#} s. {DescribeErrors()}",
-                    slow
+                    $"{_path} did not respond within {_options.Timeout.TotalSeconds:0.#} s. {DescribeErrors()}",
+                    exception
                 )
                 {
                     IsLate = true,
@@ -85,14 +88,16 @@ internal sealed class ProcessProgram : IProgram
             if (read.Buffer.Length > _options.OutputBytesMax)
             {
                 throw new ExternalProgramException(
-                    $"{_path} wrote a line of more than {_options.OutputBytesMax} bytes."
+                    $"{_path} wrote a line that exceeds the limit of {_options.OutputBytesMax} bytes (OutputBytesMax)."
                 );
             }
 
             if (read.IsCompleted)
             {
                 await DrainErrorsAsync();
-                throw new ExternalProgramException($"{_path} has ended, and its state with it. {DescribeErrors()}");
+                throw new ExternalProgramException(
+                    $"{_path} exited unexpectedly, and its state is lost. {DescribeErrors()}"
+                );
             }
 
             _output.AdvanceTo(read.Buffer.Start, read.Buffer.End);
@@ -159,10 +164,10 @@ internal sealed class ProcessProgram : IProgram
     {
         lock (_gate)
         {
-            string said = _errors.ToString().Trim();
-            return said.Length == 0
-                ? "It wrote nothing to its standard error."
-                : $"Its standard error ends with: {said}";
+            string stderr = _errors.ToString().Trim();
+            return stderr.Length == 0
+                ? "The program wrote nothing to standard error."
+                : $"Its standard error ends with: {stderr}";
         }
     }
 }

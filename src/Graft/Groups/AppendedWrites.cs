@@ -4,8 +4,8 @@ namespace Graft;
 
 /// <summary>Tracks writes that were appended to the log until their outcome is known.</summary>
 /// <remarks>
-/// A write is decided when its index is applied. If the applied entry has the write's term, it is this command;
-/// otherwise the command will never be applied (bug museum, I07).
+/// A write is decided when the entry at the write's index is applied. If that entry has the write's term, the entry is
+/// this command; otherwise the command will never be applied (known bug I07; see docs/internals/museum.md).
 /// </remarks>
 internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMeters meters)
 {
@@ -102,7 +102,7 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
                 write,
                 new RejectedException(
                     RejectReason.Superseded,
-                    $"{outcome.Entry} was committed in the place of {write.Entry}: the command was never carried out.",
+                    $"The command was not applied: entry {outcome.Entry} was committed instead of entry {write.Entry}.",
                     core.Leader
                 )
             );
@@ -113,25 +113,25 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
         }
         else
         {
-            WriteIntake.Fail(write, WhyRefused(write, outcome));
+            WriteIntake.Fail(write, CreateRejectionError(write, outcome));
         }
 
         write.Release();
     }
 
-    private static Exception WhyRefused(PendingWrite write, in EntryOutcome outcome) =>
+    private static Exception CreateRejectionError(PendingWrite write, in EntryOutcome outcome) =>
         outcome.Refusal switch
         {
             RejectReason.AnswerForgotten => new UnknownOutcomeException(
-                $"Session {write.Options.Session} remembers nothing of number {write.Options.Sequence} any more.",
+                $"Session {write.Options.Session} no longer has a record of sequence number {write.Options.Sequence}.",
                 write.Id
             )
             {
                 IsForgotten = true,
             },
             RejectReason.TooLarge => new UnknownOutcomeException(
-                $"It was carried out at index {outcome.Index}. Its answer was too large to keep, so nobody can give it "
-                    + "again.",
+                $"The command was applied at index {outcome.Index}, but its result was too large to cache and "
+                    + "cannot be returned again.",
                 write.Id
             )
             {
@@ -141,14 +141,18 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
             RejectReason.Fenced => new RejectedException(
                 RejectReason.Fenced,
                 write.Options.Session == 0
-                    ? $"The log says to pass over entry {outcome.Entry.Index}: it was never carried out."
-                    : $"Number {write.Options.Sequence} was fenced off before it was applied."
+                    ? $"The command was not applied: the log marks entry {outcome.Entry.Index} as skipped."
+                    : $"The command was not applied: sequence number {write.Options.Sequence} was fenced first."
             ),
             RejectReason.NoSuchGroup => new RejectedException(
                 RejectReason.NoSuchGroup,
-                "There is no such group, or it was deleted: an id is used once. Create another with an id of its own."
+                "The group does not exist or was deleted. The ID of a deleted group cannot be reused, so create a "
+                    + "group with a new ID."
             ),
-            _ => new RejectedException(outcome.Refusal, $"Entry {outcome.Entry} makes no sense to the group."),
+            _ => new RejectedException(
+                outcome.Refusal,
+                $"Entry {outcome.Entry} is malformed or not valid for this group."
+            ),
         };
 
     /// <summary>
@@ -181,8 +185,8 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
             Planted.SnapshotMeansRejected
                 ? new RejectedException(RejectReason.Superseded, "")
                 : new UnknownOutcomeException(
-                    $"This node took a snapshot in place of the log up to {apply.Applied} and can't tell whether "
-                        + $"{write.Entry} was committed.",
+                    $"This node cannot determine whether entry {write.Entry} was committed, because a snapshot has "
+                        + $"replaced the log up to index {apply.Applied}.",
                     write.Id
                 )
         );
@@ -225,7 +229,7 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
     {
         if (write.IsEnded)
         {
-            // Its caller has already been notified. A slow state machine may leave a million of these here.
+            // The caller has already been notified. A slow state machine may leave a million such writes in the queue.
             return Instant.Never;
         }
 
@@ -238,7 +242,8 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
             Planted.TimeoutMeansRejected
                 ? new RejectedException(RejectReason.TimedOut, "")
                 : new UnknownOutcomeException(
-                    $"{write.Entry} wasn't known to be committed in time; it may be yet.",
+                    $"Timed out waiting for entry {write.Entry} to be committed and applied. "
+                        + "The write may still take effect.",
                     write.Id
                 )
         );
@@ -246,12 +251,12 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
     }
 
     /// <summary>Fails all remaining writes, because this node will decide no more of them.</summary>
-    internal void EndAll(Func<PendingWrite, Exception> why)
+    internal void EndAll(Func<PendingWrite, Exception> createError)
     {
         SetAside();
         foreach (PendingWrite write in _orphans)
         {
-            write.TryFail(why(write));
+            write.TryFail(createError(write));
             write.Release();
         }
 

@@ -4,11 +4,11 @@ using Graft.Storage;
 
 namespace Graft;
 
-/// <summary>Submits committed entries to the state machine and tracks its progress.</summary>
+/// <summary>Submits committed entries to the state machine and tracks the progress of applying them.</summary>
 /// <remarks>
-/// This class runs in the group's turns. The <see cref="Applier"/> runs concurrently and serves requests in the order
-/// submitted here; its reports arrive in later turns. Nothing is submitted while a state is being opened or restored,
-/// because the resulting state may already be past those entries.
+/// This class runs in the group's turns. The <see cref="Applier"/> runs concurrently, serves requests in the order
+/// submitted here, and reports results that arrive in later turns. No entries are submitted while a state is being
+/// opened or restored, because the resulting state may already be past those entries.
 /// </remarks>
 internal sealed class ApplyPipeline
 {
@@ -18,8 +18,8 @@ internal sealed class ApplyPipeline
 
     private static readonly TimeSpan SlowApply = TimeSpan.FromSeconds(1);
 
-    // How long the state machine gets to stop when the group stops. After that, any external program is killed and gets
-    // the second timeout.
+    // How long the state machine has to stop when the group stops. After MachineLimit, any external program is killed,
+    // and the wait continues for up to ProgramLimit.
     private static readonly TimeSpan MachineLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ProgramLimit = TimeSpan.FromSeconds(5);
 
@@ -37,7 +37,8 @@ internal sealed class ApplyPipeline
     private readonly EntryId _stored;
     private EntryId _installing;
 
-    // The last entry of the on-disk state when it was opened. Kept until the log is verified to have the same entry.
+    // The last entry that the on-disk state had applied when opened. Kept until the log is verified to have the same
+    // entry.
     private EntryId _opened;
     private StatePosition _reached;
     private bool _isReplaying;
@@ -79,8 +80,8 @@ internal sealed class ApplyPipeline
     internal LogIndex Applied { get; private set; }
 
     /// <summary>
-    /// The log must not be compacted past this index even if a snapshot covers it, because an on-disk state machine may
-    /// roll back to here.
+    /// The log must not be compacted past this index even if a snapshot is newer, because an on-disk state machine may
+    /// roll back to this index after a power loss.
     /// </summary>
     internal LogIndex Durable => _reached.Durable;
 
@@ -95,12 +96,12 @@ internal sealed class ApplyPipeline
     /// <inheritdoc cref="ApplyDelay.NextDeadline"/>
     internal Instant NextDeadline => _applier.Delay?.NextDeadline ?? Instant.Never;
 
-    /// <summary>The reason that applying has halted, or null if it hasn't.</summary>
+    /// <summary>The reason that applying has halted, or null if applying has not halted.</summary>
     internal ApplyHaltedException? Halted { get; private set; }
 
     /// <summary>
-    /// Whether applying halted before an entry that was never submitted. The state is then intact, so it still serves
-    /// reads and can be snapshotted.
+    /// Whether applying halted before an entry that was never submitted. The state is then intact, and can still serve
+    /// reads and be snapshotted.
     /// </summary>
     internal bool IsHolding { get; private set; }
 
@@ -108,8 +109,7 @@ internal sealed class ApplyPipeline
     internal bool IsRestoring { get; private set; }
 
     /// <summary>
-    /// The index that a rebuilding state must reach to catch up with its previous position. Zero if no rebuild is in
-    /// progress.
+    /// The index at which a rebuild has caught up with the previous state. Zero if no rebuild is in progress.
     /// </summary>
     internal LogIndex RebuildsThrough { get; private set; }
 
@@ -129,12 +129,12 @@ internal sealed class ApplyPipeline
     internal bool IsBusy => WorksDone != WorksSubmitted;
 
     /// <summary>
-    /// Whether the log is verified to contain the entry that the on-disk state had applied when it was opened.
+    /// Whether the log is verified to contain the last entry that the on-disk state had applied when opened.
     /// </summary>
     internal bool IsOpenedInLog => _opened == EntryId.Zero;
 
     /// <summary>
-    /// Starts the applier. The state machine opens its on-disk state, or restores the snapshot if there is one.
+    /// Starts the applier, which opens the on-disk state, or restores the snapshot if there is one.
     /// </summary>
     internal void Start(RestoreRequest? restore)
     {
@@ -156,21 +156,21 @@ internal sealed class ApplyPipeline
     /// <summary>Stops submitting to the state machine. Queued callers fail immediately.</summary>
     internal void Stop() => _applier.Stop();
 
-    /// <summary>Waits for the state machine to stop, and abandons it after a timeout.</summary>
+    /// <summary>Waits for the state machine to stop, up to a timeout.</summary>
     internal async Task EndAsync()
     {
-        if (await _services.Clock.EndsWithinAsync(_applier.Completion, MachineLimit))
+        if (await _services.Clock.CompletesWithinAsync(_applier.Completion, MachineLimit))
         {
             return;
         }
 
         _applier.Abandon();
-        if (!await _services.Clock.EndsWithinAsync(_applier.Completion, ProgramLimit))
+        if (!await _services.Clock.CompletesWithinAsync(_applier.Completion, ProgramLimit))
         {
             _services.Failure.ReportNotice(
                 _settings.Group,
-                $"The state machine hasn't come to an end in {(MachineLimit + ProgramLimit).TotalSeconds:0} s, and "
-                    + "is left behind."
+                $"The state machine did not stop within {(MachineLimit + ProgramLimit).TotalSeconds:0} s. "
+                    + "Shutdown continues without waiting for it."
             );
         }
     }
@@ -178,8 +178,8 @@ internal sealed class ApplyPipeline
     /// <summary>Reports an invariant violation in the applier.</summary>
     internal void ReportBug(Exception bug) => _services.Failure.Report(_applier, bug);
 
-    /// <summary>Handles the state machine having opened its on-disk state.</summary>
-    /// <returns>True if applying continues from that state; false if a snapshot replaces it.</returns>
+    /// <summary>Called when the state machine has opened the on-disk state.</summary>
+    /// <returns>True if applying continues from that state; false if a snapshot replaces the state.</returns>
     internal bool OnOpened(StatePosition position, Instant now)
     {
         _core.AppliedBefore(position.Applied, now);
@@ -188,7 +188,7 @@ internal sealed class ApplyPipeline
         Reach(position);
         if (_installing != EntryId.Zero)
         {
-            // A snapshot arrived meanwhile, and its restore is queued after the open.
+            // A snapshot arrived meanwhile, and the restore request is queued after the open request.
             return false;
         }
 
@@ -200,8 +200,8 @@ internal sealed class ApplyPipeline
             return false;
         }
 
-        // These entries aren't reapplied but still count toward the next snapshot. Otherwise a node that restarts often
-        // would never take one.
+        // Entries that the on-disk state already includes aren't reapplied, but still count toward the next snapshot.
+        // Otherwise a node that restarts often would never take a snapshot.
         BytesSinceSnapshot = _services.FindInLog(_settings.Group)?.BytesBetween(_stored.Index, position.Applied.Index)
             ?? 0;
         IsRestoring = false;
@@ -233,15 +233,16 @@ internal sealed class ApplyPipeline
                 new ApplyHaltedException(
                     _settings.Group,
                     _opened.Index.Next,
-                    $"Its state machine's disk has applied {_opened}, and the log has another entry there: the two "
-                        + "don't belong together. "
+                    $"The on-disk state does not match the log: the state machine has applied entry {_opened}, but "
+                        + "the log has a different entry at that index. "
                         + (
                             _core.Membership.Epoch.Number > 1
-                                ? "The cluster was recovered from a lost quorum, and what this state has beyond the recovered "
-                                    + "log is lost. Delete what the state machine "
-                                    + "has on its disk, leave the node's own directory as it is, and start it again: the state "
-                                    + "is made anew from snapshot and log."
-                                : "Restore both from the same time, or empty both directories and add the node anew."
+                                ? "The cluster was recovered from a lost quorum, and any data in this state "
+                                    + "beyond the recovered log is lost. Delete the state machine's files, leave "
+                                    + "the node's data directory unchanged, and restart the node. "
+                                    + "The state is then rebuilt from the snapshot and the log."
+                                : "Restore the state and the log from the same point in time, or empty both "
+                                    + "directories and add the node as a new member."
                         )
                 )
             );
@@ -259,7 +260,7 @@ internal sealed class ApplyPipeline
     {
         if (_applier.Delay is { } delay)
         {
-            // Don't delay on a joining node: it is promoted to voter only once its state has caught up.
+            // Don't delay on a joining node, which is promoted to voter only once its state has caught up.
             bool mayWait = !isAwaited && _core.Role == Role.Follower && _core.Membership.IsVoter(_core.Id);
             last = delay.Limit(last, mayWait, now);
         }
@@ -311,7 +312,7 @@ internal sealed class ApplyPipeline
 
         if (load.Outcome != LogReadOutcome.Read)
         {
-            // This failure stops the node. Until then, don't retry the read: it would fail again in a tight loop.
+            // This failure stops the node. Until then, don't retry the read, which would fail again in a tight loop.
             _isReplaying = true;
             _services.Failure.ReportDamage(_settings.Group, load.First, load.Last);
             return;
@@ -346,7 +347,7 @@ internal sealed class ApplyPipeline
     private ApplyWork RentWork() => _freeWorks.TryPop(out ApplyWork? work) ? work : new ApplyWork();
 
     /// <summary>Handles a batch that the state machine has finished.</summary>
-    /// <returns>The size of its entries in the log, in bytes.</returns>
+    /// <returns>The size of the batch's entries in the log, in bytes.</returns>
     internal long OnApplied(ApplyWork work)
     {
         WorksDone = work.Number;
@@ -362,7 +363,7 @@ internal sealed class ApplyPipeline
         return bytes;
     }
 
-    /// <summary>Returns a batch to the pool. Its entries and outcomes must no longer be in use.</summary>
+    /// <summary>Returns a batch to the pool. The entries and outcomes must no longer be in use.</summary>
     internal void Return(ApplyWork work)
     {
         if (work.Load is { } load)
@@ -439,18 +440,20 @@ internal sealed class ApplyPipeline
     }
 
     /// <summary>Halts applying.</summary>
-    /// <param name="why">The reason.</param>
-    /// <param name="isHolding">Whether the state is intact and is holding before an entry.</param>
-    internal void Halt(ApplyHaltedException why, bool isHolding) => (Halted, IsHolding) = (why, isHolding);
+    /// <param name="reason">The reason.</param>
+    /// <param name="isHolding">
+    /// Whether the state is intact, because applying stopped before the entry was submitted.
+    /// </param>
+    internal void Halt(ApplyHaltedException reason, bool isHolding) => (Halted, IsHolding) = (reason, isHolding);
 
     /// <summary>Resumes applying.</summary>
     internal void Resume() => (Halted, IsHolding, RebuildsThrough) = (null, false, LogIndex.Zero);
 
     /// <summary>Suspends applying and queries until another node's snapshot has replaced the state.</summary>
-    internal void Suspend(string why)
+    internal void Suspend(string reason)
     {
         IsRestoring = true;
-        _applier.Submit(new SuspendRequest(new ApplyHaltedException(_settings.Group, Submitted.Next, why)));
+        _applier.Submit(new SuspendRequest(new ApplyHaltedException(_settings.Group, Submitted.Next, reason)));
     }
 
     /// <summary>Marks the entries up to the given index as submitted, without applying them.</summary>
@@ -459,7 +462,7 @@ internal sealed class ApplyPipeline
     /// <summary>
     /// Rebuilds the state after the state machine threw, from the newest snapshot or from the initial state.
     /// </summary>
-    /// <param name="whole">The index at which the state has caught up with its previous position.</param>
+    /// <param name="whole">The index at which the rebuild has caught up with the previous state.</param>
     /// <param name="skip">An entry to skip, or zero for none.</param>
     /// <param name="alone">The index from which entries are applied one at a time, or zero for none.</param>
     /// <returns>False if the state cannot be rebuilt without restarting the node.</returns>
@@ -471,7 +474,7 @@ internal sealed class ApplyPipeline
             return false;
         }
 
-        // The applier discarded its queued batches when the state machine threw.
+        // The applier discarded all queued batches when the state machine threw.
         (RebuildsThrough, WorksDone, Applied, Submitted) = (whole, WorksSubmitted, LogIndex.Zero, LogIndex.Zero);
         _applier.Submit(new RebuildRequest(Halted!, whole, skip, alone, FromNothing: newest is null));
         if (newest is not null)

@@ -9,8 +9,8 @@ namespace Graft;
 /// <remarks>
 /// The overhead of a batch on each node is about that of a hundred entries, and while one batch is being fsynced the
 /// next would wait for the disks anyway. So writes accumulate meanwhile, like packets under Nagle's algorithm (RFC
-/// 896). If commits are slow because the nodes are far apart, the next batch is sent as soon as one disk has the
-/// previous one.
+/// 896). If commits are slow because the nodes are far apart, the next batch is sent as soon as one node has stored the
+/// previous batch.
 /// </remarks>
 internal sealed class BatchWindow(RaftCore core)
 {
@@ -22,8 +22,8 @@ internal sealed class BatchWindow(RaftCore core)
     private volatile bool _isCommitNear = true;
     private Instant _proposedAt;
 
-    // Only one batch is timed at once, because under load the next batch is sent before the previous commit is
-    // recorded.
+    // Commit latency is measured for only one batch at a time, because under load the next batch is sent before the
+    // previous commit is recorded.
     private LogIndex _timed;
     private Instant _timedFrom;
     private TimeSpan _commitTime;
@@ -48,7 +48,7 @@ internal sealed class BatchWindow(RaftCore core)
     /// <summary>
     /// Whether a batch is in flight and expected to commit soon, which will trigger the next turn. Thread-safe.
     /// </summary>
-    internal bool BringsTurn => _isBusy && _isCommitNear;
+    internal bool IsCommitExpectedSoon => _isBusy && _isCommitNear;
 
     /// <summary>Records that a batch was proposed.</summary>
     internal void Begin(LogIndex last, Instant now)

@@ -4,7 +4,7 @@ namespace Graft;
 /// A work item that cancels a token on a separate thread, because the token's callbacks are application code.
 /// </summary>
 /// <remarks>
-/// The source is not disposed. It has no timer or wait handle, and another thread may be reading its token.
+/// The source is not disposed, because it has no timer or wait handle and another thread may be reading the token.
 /// </remarks>
 internal sealed class Cancellation(CancellationTokenSource source, NodeEvents? events) : IThreadPoolWorkItem
 {

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>Chooses the timestamps that a leader writes into its entries (docs/internals/node.md, T1 and T3).</summary>
+/// <summary>Chooses the timestamps that a leader writes into new entries (docs/internals/node.md, T1 and T3).</summary>
 internal sealed class EntryClock(
     GroupServices services,
     GroupSettings settings,
@@ -11,7 +11,8 @@ internal sealed class EntryClock(
     TimeSpan electionTimeout
 )
 {
-    // If the wall clock moves this much relative to the monotonic clock, it was adjusted or this turn was delayed.
+    // If the wall clock moves this much relative to the monotonic clock, either the wall clock was adjusted or this
+    // turn was delayed.
     private const long JumpMin = TimeSpan.TicksPerSecond / 10;
 
     // The maximum advance of log time at the first entry after the clock was set back.
@@ -21,7 +22,7 @@ internal sealed class EntryClock(
     private long _distance;
     private TimeSpan _correction;
 
-    // The latest timestamp in the log, and the clock readings when it was written or first seen.
+    // The latest timestamp in the log, and the clock readings when that timestamp was written or first seen.
     private long _latest;
     private long _latestWall;
     private Instant _latestAt;
@@ -54,7 +55,7 @@ internal sealed class EntryClock(
         long ahead = _latest - wall;
         long passed = Math.Min((now - _latestAt).Ticks, Math.Max(wall - _latestWall, StepMax));
 
-        // While a state is being restored, its machine can't tell whether it follows the clock.
+        // During a restore, the state machine's FollowsClock setting is not known yet, so assume true.
         if (apply.FollowsClock || apply.IsRestoring)
         {
             if (ahead > SystemState.CorrectionMin.Ticks)
@@ -62,8 +63,8 @@ internal sealed class EntryClock(
                 return wall;
             }
 
-            // Commands used the wall clock until it came within CorrectionMin of the log's time. Counting that period
-            // would put the time ahead again, by half of the error that was corrected.
+            // Commands used the wall clock until that clock came within CorrectionMin of the log time. Counting that
+            // period would put the log time ahead again, by half of the error that was corrected.
             passed = Math.Min(passed, SystemState.CorrectionMin.Ticks - ahead);
         }
 

@@ -3,7 +3,7 @@ namespace Graft;
 /// <summary>Tracks the total size of the entries that all groups of a node hold in memory.</summary>
 /// <remarks>
 /// Each group has its own limit, but there may be thousands of groups. Above this shared limit, every group releases
-/// all entries that are on its disk. An idle group runs no turns, so it must be scheduled explicitly.
+/// all entries that are on disk. An idle group runs no turns and must be scheduled explicitly to do so.
 /// </remarks>
 /// <param name="bytesMax">The shared limit.</param>
 /// <param name="relieve">Schedules a turn for every group. May be called during a group's turn.</param>

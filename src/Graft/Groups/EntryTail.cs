@@ -9,14 +9,15 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The tail is a contiguous range of indexes. An entry is added once the core has appended it. It is removed from the
-/// front once it is durable and applied and the budget is exceeded, or from the back when a suffix is truncated.
-/// Entries removed from the front are read from the log instead.
+/// The tail is a contiguous range of indexes. An entry is added once the core has appended it. Entries that are durable
+/// and applied are removed from the front when the memory budget is exceeded, and are then read from the log instead.
+/// Entries are removed from the back when a suffix of the log is truncated.
 /// </para>
 /// <para>
-/// Entries are removed in order, so a buffer's owner is released with its last entry, and no per-entry reference count
-/// is needed. A truncated entry may still be part of a disk write in progress or of a batch being applied. Its owner is
-/// kept until both have completed; otherwise the buffer could be reused for another entry before it is written.
+/// Entries are removed in order, so a buffer's owner is released with the buffer's last entry, and no per-entry
+/// reference count is needed. A truncated entry may still be part of a disk write in progress or of a batch being
+/// applied. The owner is kept until both have completed; otherwise the buffer could be reused for another entry before
+/// the write finishes.
 /// </para>
 /// </remarks>
 internal sealed class EntryTail
@@ -24,7 +25,7 @@ internal sealed class EntryTail
     // Enough for followers that lag by a round trip. The log's own cache covers the rest.
     private const long BytesKept = 256 << 10;
 
-    // Beyond this limit, a slow or halted state machine must read its unapplied entries from the log.
+    // Beyond this limit, the unapplied entries of a slow or halted state machine must be read from the log.
     private const long BytesUnapplied = 8 << 20;
 
     private readonly List<(LogIndex First, LogIndex Last, IEntryOwner Owner)> _owners = [];
@@ -36,7 +37,7 @@ internal sealed class EntryTail
     private int _head;
 
     // The number of released owners at the front of the list. Removing them one by one would shift all the others.
-    private int _ownersGone;
+    private int _ownersReleased;
     private int _count;
     private readonly EntryMemory? _memory;
     private long _bytes;
@@ -56,7 +57,7 @@ internal sealed class EntryTail
     /// <summary>The total payload size of the entries in the tail.</summary>
     internal long Bytes => _bytes;
 
-    /// <summary>Gets the entry at an index, if it is in the tail.</summary>
+    /// <summary>Gets the entry at an index. Returns false if the tail doesn't contain the index.</summary>
     internal bool TryGet(LogIndex index, out StoredEntry entry)
     {
         if (index <= Start || index > End)
@@ -71,7 +72,7 @@ internal sealed class EntryTail
 
     /// <summary>Appends entries that follow the last one.</summary>
     /// <param name="entries">The entries, in index order.</param>
-    /// <param name="owner">The owner of their buffer, or null if it needs no release.</param>
+    /// <param name="owner">The owner of their buffer, or null if the buffer needs no release.</param>
     internal void Append(ReadOnlySpan<StoredEntry> entries, IEntryOwner? owner)
     {
         if (entries.IsEmpty)
@@ -103,7 +104,7 @@ internal sealed class EntryTail
     /// <summary>Appends copies of entries whose buffer cannot be retained.</summary>
     /// <param name="entries">The entries, in index order.</param>
     /// <param name="block">
-    /// A block with space for <see cref="BytesOf"/> the entries. The tail takes ownership of it.
+    /// A block large enough for the payloads (<see cref="BytesOf"/>). The tail takes ownership of the block.
     /// </param>
     internal void AppendCopy(ReadOnlySpan<StoredEntry> entries, PayloadBlock block)
     {
@@ -133,7 +134,7 @@ internal sealed class EntryTail
     /// <summary>Removes the entries after an index, because the core has truncated them.</summary>
     /// <param name="last">The last entry to keep.</param>
     /// <param name="write">
-    /// The last write submitted to the log. It or an earlier write may still reference the bytes.
+    /// The last write submitted to the log. This write or an earlier one may still reference the bytes.
     /// </param>
     /// <param name="batch">The last batch submitted to the state machine.</param>
     internal void Truncate(LogIndex last, ulong write, ulong batch)
@@ -141,9 +142,9 @@ internal sealed class EntryTail
         while (End > last && _count > 0)
         {
             _count--;
-            ref StoredEntry gone = ref _ring[(_head + _count) & (_ring.Length - 1)];
-            _bytes -= gone.Payload.Length;
-            gone = default;
+            ref StoredEntry removed = ref _ring[(_head + _count) & (_ring.Length - 1)];
+            _bytes -= removed.Payload.Length;
+            removed = default;
         }
 
         if (Start > last)
@@ -152,8 +153,8 @@ internal sealed class EntryTail
             Start = last;
         }
 
-        // An owner whose range is split by the truncation is kept for its remaining entries.
-        while (_owners.Count > _ownersGone && _owners[^1].First > last)
+        // An owner whose range is split by the truncation is kept for the remaining entries.
+        while (_owners.Count > _ownersReleased && _owners[^1].First > last)
         {
             _pendingRelease.Enqueue(
                 Planted.BytesUsedAgainEarly ? (0, 0, _owners[^1].Owner) : (write, batch, _owners[^1].Owner)
@@ -163,12 +164,12 @@ internal sealed class EntryTail
     }
 
     /// <summary>
-    /// Clears the tail and restarts it after an index, because an installed snapshot has replaced the log.
+    /// Clears the tail and sets a new start index, because an installed snapshot has replaced the log.
     /// </summary>
     internal void Reset(LogIndex start, ulong write, ulong batch)
     {
         Truncate(Start, write, batch);
-        DropOwnersGone();
+        DropReleasedOwners();
         foreach ((LogIndex _, LogIndex _, IEntryOwner owner) in _owners)
         {
             _pendingRelease.Enqueue((write, batch, owner));
@@ -206,29 +207,29 @@ internal sealed class EntryTail
     internal void Trim(LogIndex durable, LogIndex applied, LogIndex submitted, ulong batch, bool keepsNone = false)
     {
         ReportBytes();
-        bool isShort = _memory?.IsOverLimit == true;
-        LogIndex through = isShort ? durable : LogIndex.Min(durable, applied);
+        bool isOverLimit = _memory?.IsOverLimit == true;
+        LogIndex through = isOverLimit ? durable : LogIndex.Min(durable, applied);
         while (
             _count > 0
             && (
-                (Start < through && (keepsNone || isShort || _bytes > BytesKept || _count > 4096))
+                (Start < through && (keepsNone || isOverLimit || _bytes > BytesKept || _count > 4096))
                 || (Start < durable && _bytes > BytesUnapplied)
             )
         )
         {
-            ref StoredEntry gone = ref _ring[_head];
-            _bytes -= gone.Payload.Length;
-            gone = default;
+            ref StoredEntry removed = ref _ring[_head];
+            _bytes -= removed.Payload.Length;
+            removed = default;
             _head = (_head + 1) & (_ring.Length - 1);
             _count--;
             Start = Start.Next;
         }
 
         ReportBytes();
-        while (_ownersGone < _owners.Count && _owners[_ownersGone].Last <= Start)
+        while (_ownersReleased < _owners.Count && _owners[_ownersReleased].Last <= Start)
         {
-            (LogIndex first, LogIndex last, IEntryOwner owner) = _owners[_ownersGone];
-            _owners[_ownersGone++] = default;
+            (LogIndex first, LogIndex last, IEntryOwner owner) = _owners[_ownersReleased];
+            _owners[_ownersReleased++] = default;
             if (last <= applied || first > submitted)
             {
                 owner.Release();
@@ -239,16 +240,16 @@ internal sealed class EntryTail
             }
         }
 
-        if (_ownersGone > _owners.Count / 2)
+        if (_ownersReleased > _owners.Count / 2)
         {
-            DropOwnersGone();
+            DropReleasedOwners();
         }
     }
 
-    private void DropOwnersGone()
+    private void DropReleasedOwners()
     {
-        _owners.RemoveRange(0, _ownersGone);
-        _ownersGone = 0;
+        _owners.RemoveRange(0, _ownersReleased);
+        _ownersReleased = 0;
     }
 
     /// <summary>Removes this tail from the node's memory count when the group stops.</summary>

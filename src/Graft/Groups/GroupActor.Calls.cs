@@ -67,11 +67,11 @@ internal sealed partial class GroupActor
     internal Task<bool> IsMemberHaltedAsync(NodeId member) =>
         _inbox.InvokeAsync<bool>((done, _) => done.SetResult(_core.IsMemberHalted(member)));
 
-    /// <inheritdoc cref="Leadership.InTouchToken"/>
-    internal CancellationToken TouchToken => _leadership.InTouchToken;
+    /// <inheritdoc cref="Leadership.LeaderKnownToken"/>
+    internal CancellationToken TouchToken => _leadership.LeaderKnownToken;
 
-    /// <inheritdoc cref="Leadership.ReignToken"/>
-    internal CancellationToken Reign => _leadership.ReignToken;
+    /// <inheritdoc cref="Leadership.LeaderChangeToken"/>
+    internal CancellationToken Reign => _leadership.LeaderChangeToken;
 
     /// <inheritdoc cref="OutageWatch.OutageError"/>
     internal RejectedException? OutageError => _leadership.Outage.OutageError;
@@ -85,7 +85,7 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupAnnouncer.HasReplayed"/>
     internal bool HasReplayed => _announcer.HasReplayed;
 
-    /// <summary>Enqueues a message and takes ownership of it.</summary>
+    /// <summary>Takes ownership of a message and enqueues it.</summary>
     internal void Receive(ReceivedMessage message)
     {
         if (_inbox.TryAdd(static inputs => inputs.Messages, message) is not null)
@@ -95,7 +95,7 @@ internal sealed partial class GroupActor
     }
 
     /// <inheritdoc cref="GroupQuiescence.WakeUp"/>
-    internal void WakeUp() => _rest.WakeUp();
+    internal void WakeUp() => _quiescence.WakeUp();
 
     internal void ReportUnreachable(NodeId node) => _inbox.Post(now => _core.ReportUnreachable(node, now));
 
@@ -206,9 +206,9 @@ internal sealed partial class GroupActor
             {
                 opened.SetResult(_services.Snapshots.Open(Id, newest));
             }
-            catch (Exception absent) when (absent is SnapshotException or DiskException)
+            catch (Exception exception) when (exception is SnapshotException or DiskException)
             {
-                opened.SetException(absent);
+                opened.SetException(exception);
             }
         });
         return await opened.Task;
@@ -248,7 +248,7 @@ internal sealed partial class GroupActor
                 return;
             }
 
-            if (_members.WhyNotReadHere is { } removed)
+            if (_members.RemovedReadError is { } removed)
             {
                 _reads.EndConfirming(removed);
                 _reads.EndWaiting(removed);
@@ -261,8 +261,8 @@ internal sealed partial class GroupActor
     internal Task<LogIndex> WaitForGroupsAsync() => _announcer.WaitAsync();
 
     /// <summary>
-    /// Bootstraps this group with its initial members, after another group's log has recorded its creation. Does
-    /// nothing if the group has already started here.
+    /// Bootstraps this group with the initial members, after another group's log has recorded the creation. Does
+    /// nothing if the group has already started on this node.
     /// </summary>
     /// <param name="members">The initial members, which must be the same on every member.</param>
     /// <param name="isFirst">
@@ -278,13 +278,14 @@ internal sealed partial class GroupActor
         });
 
     /// <summary>
-    /// Withdraws the group's assumed data loss: the node has learned that the group was created after the previous
-    /// process exited.
+    /// Withdraws the assumption that this group has lost log entries: the node has learned that the group was created
+    /// after the previous process exited.
     /// </summary>
     internal void DisproveLoss() => _inbox.Post(_core.DisproveLoss);
 
     /// <summary>
-    /// Rewrites the group's row. This wakes the log writer, which then checks for other pending work.
+    /// Rewrites the group's state record in the log (<see cref="GroupRow"/>). The write wakes the log writer, which
+    /// then checks for other pending work.
     /// </summary>
     internal void WriteRow() => _inbox.Post(_ => _log.WriteRow());
 

@@ -10,11 +10,11 @@ internal sealed partial class GroupActor : IApplierHost
 {
     void IApplierHost.Applied(ApplyWork work) => _inbox.Report(work);
 
-    void IApplierHost.ApplyHalted(ApplyHaltedException why) =>
+    void IApplierHost.ApplyHalted(ApplyHaltedException reason) =>
         _inbox.Post(now =>
         {
-            Halt(why, now);
-            _poison.OnThrown(why, now);
+            Halt(reason, now);
+            _poison.OnThrown(reason, now);
         });
 
     void IApplierHost.ApplierFailed(Exception bug)

@@ -19,7 +19,7 @@ internal sealed partial class GroupActor
         }
         catch (RejectedException)
         {
-            // Don't query the core of a stopped group: it may be the component that failed.
+            // Don't query the core of a stopped group, because the core may be the component that failed.
             return Compose(null, _services.Clock.Now);
         }
     }
@@ -92,7 +92,7 @@ internal sealed partial class GroupActor
                 peers.Add(
                     new PeerStatus(member.Id, _services.Peers.LinkOf(member.Id), silence)
                     {
-                        // Addresses may be read only in a turn, and a stopped group has none.
+                        // Addresses may be read only in a turn, and a stopped group runs no turns.
                         Address = isAlive ? _members.AddressOf(member.Id) : null,
                     }
                 );

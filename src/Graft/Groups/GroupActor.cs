@@ -4,13 +4,13 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// The actor that runs one Raft group on this node. It feeds inputs to the core and dispatches the core's output.
+/// The actor that runs one Raft group on this node, passing inputs to the Raft core and dispatching the core's output.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Inputs accumulate while a turn runs, and the next turn processes all of them: messages, disk completions, writes,
-/// reads and the clock tick. The core's output is dispatched together at the end of the turn. An idle group therefore
-/// responds immediately, and a busy one works in batches that grow with its load.
+/// A turn is one run of the actor. Inputs accumulate while a turn runs, and the next turn processes all of them:
+/// messages, disk completions, writes, reads and the clock tick. The core's output is dispatched together at the end of
+/// the turn. An idle group therefore responds immediately, and a busy one works in batches that grow with the load.
 /// </para>
 /// <para>
 /// A turn never blocks. The disk, the network and the state machine run concurrently and report to the
@@ -40,7 +40,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     private readonly GroupReads _reads;
     private readonly WriteResolver _resolver;
     private readonly GroupAnnouncer _announcer;
-    private readonly GroupQuiescence _rest;
+    private readonly GroupQuiescence _quiescence;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _stopping;
     private TurnDeadline _deadline = new() { QueuedFor = Instant.Never };
@@ -52,8 +52,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         RaftOptions options,
         RestoredState restored,
         IStateMachine machine,
-        ApplyCrashMarker note,
-        DivergenceMarker wrong
+        ApplyCrashMarker crashMarker,
+        DivergenceMarker divergenceMarker
     )
         : base(services.Scheduler, services.Failure)
     {
@@ -78,8 +78,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         {
             ReplayedThrough = _core.CommitIndex,
             ReadsMax = settings.ReadsQueuedMax,
-            CrashMarker = note,
-            Divergence = wrong,
+            CrashMarker = crashMarker,
+            Divergence = divergenceMarker,
             KeepsInitial = restored.Snapshot is null && restored.HardState.Log != LogKind.HeadersOnly,
         };
         _apply = new ApplyPipeline(services, settings, _core, tail, reader, applier, Meters, _view);
@@ -97,7 +97,19 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         var window = new BatchWindow(_core);
         _intake = new WriteIntake(services, settings, _view, window, Meters, _inbox, machine as ICommandGate);
         _snapshots = new Snapshotter(services, settings, _core, _apply, applier, _log, Meters, _inbox, this);
-        _poison = new PoisonEntry(services, Id, _core, _apply, applier, reader, _snapshots, _view, _inbox, this, note);
+        _poison = new PoisonEntry(
+            services,
+            Id,
+            _core,
+            _apply,
+            applier,
+            reader,
+            _snapshots,
+            _view,
+            _inbox,
+            this,
+            crashMarker
+        );
         _repair = new StateRepair(
             services,
             Id,
@@ -110,7 +122,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _view,
             _inbox,
             this,
-            wrong
+            divergenceMarker
         );
         _comparison = new StateComparison(services, settings, _core, _apply, applier, _repair, _intake, _view, _inbox);
         _members = new GroupMembers(services, Id, _core, _apply, _view, _inbox, ElectionTimeout);
@@ -150,7 +162,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         );
         _resolver = new WriteResolver(services, settings, _core, _intake, _reads, _poison.Skipped, _view, _inbox);
         _announcer = new GroupAnnouncer(services, Id, _core, _apply, _reads, _view, _inbox);
-        _rest = new GroupQuiescence(services, _core, _inbox, ElectionTimeout);
+        _quiescence = new GroupQuiescence(services, _core, _inbox, ElectionTimeout);
     }
 
     internal GroupId Id => _settings.Group;
@@ -170,7 +182,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     }
 
     /// <summary>
-    /// Starts the group. The state machine opens its on-disk state or restores the snapshot, if any, and the first turn
+    /// Starts the group. The state machine opens the on-disk state or restores the snapshot, if any, and the first turn
     /// is scheduled.
     /// </summary>
     /// <param name="restore">The newest snapshot.</param>
@@ -218,9 +230,9 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     private void Step(GroupInputs inputs, Instant now)
     {
         _writes.Enqueue(inputs.Writes);
-        _rest.VouchForPeers(now);
+        _quiescence.VouchForPeers(now);
         _core.LimitLease(_services.Clock.CountsSuspend ? _services.Peers.ShortestTimeout : TimeSpan.Zero);
-        _core.FollowState(_apply.Applied, now);
+        _core.ReportApplied(_apply.Applied, now);
         _core.SetHalted(_apply.Halted is not null, now);
         _core.Tick(now);
         _core.FenceFailedTransfer(now);
@@ -232,8 +244,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
 
         HandleDiskResults(inputs, now);
 
-        // Handle applied entries before requests. They decide writes that a snapshot install, which is a request, could
-        // only fail as unknown.
+        // Handle applied entries before requests. The entries determine the outcomes of writes that a snapshot install
+        // (one kind of request) would otherwise fail with an unknown outcome.
         HandleApplied(inputs.Applied, now);
         while (inputs.RequestsBegun < inputs.Requests.Count && !IsStopped)
         {
@@ -247,7 +259,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
 
         if (_log.LacksOwnEntries)
         {
-            // It has just begun to lead, or a transfer has failed. Its own entry comes before any command.
+            // This node has just become leader, or a leadership transfer has failed. The entry that the core created
+            // must be stored before any command.
             DispatchReady(now);
         }
 
@@ -335,7 +348,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _apply.Submit(_poison.LastAppliable, isAwaited: _reads.Waiting > 0, now);
         _snapshots.ConsiderGap(now);
         _comparison.Consider(now);
-        _rest.FollowCore();
+        _quiescence.FollowCore();
         _leadership.Consider(now);
         _log.Trim();
         Publish();
@@ -355,7 +368,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
 
             if (_core.Role != Role.Leader || _core.MayBeDeposedByTransfer)
             {
-                // Before the messages leave that let another node win.
+                // Revoke the leadership token before sending messages that could let another node win an election.
                 _leadership.End();
             }
 
@@ -414,8 +427,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     {
         if (ready.Role != Role.Follower)
         {
-            // Reconnect now. Followers don't send to each other, so the link to a peer that has come back may still be
-            // in a backoff of several seconds, and this node needs that peer as soon as the old leader is gone.
+            // Reconnect now. Followers don't send to each other, so the link to a restarted peer may still be in a
+            // backoff of several seconds, and this node needs that peer as soon as the old leader is gone.
             foreach (Member member in _core.Membership.Members)
             {
                 _services.Peers.ReconnectNow(member.Id);
@@ -484,23 +497,23 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         }
     }
 
-    // The node keeps voting and storing its log for the benefit of the others. It cannot serve requests, so it gives up
-    // leadership.
-    public void Halt(ApplyHaltedException why, Instant now, bool isHolding = false)
+    // A halted node keeps voting and storing the log for the benefit of the others, but cannot serve requests and
+    // therefore gives up leadership.
+    public void Halt(ApplyHaltedException reason, Instant now, bool isHolding = false)
     {
-        _apply.Halt(why, isHolding);
-        _snapshots.End(EntryId.Zero, why);
-        _view.SetHalted(why);
-        _reads.EndWaiting(new ReadFailedException(RejectReason.ApplyHalted, why.Message));
+        _apply.Halt(reason, isHolding);
+        _snapshots.End(EntryId.Zero, reason);
+        _view.SetHalted(reason);
+        _reads.EndWaiting(new ReadFailedException(RejectReason.ApplyHalted, reason.Message));
         _writes.EndAll(
             appended: write => new UnknownOutcomeException(
-                $"{why.Message} Whether {write.Entry} is committed, another node can tell.",
+                $"{reason.Message} Check on another node whether entry {write.Entry} was committed.",
                 write.Id
             ),
-            other: _ => new RejectedException(RejectReason.ApplyHalted, why.Message)
+            other: _ => new RejectedException(RejectReason.ApplyHalted, reason.Message)
         );
         _leadership.Deferral.CheckNow(now);
-        _services.Failure.ReportHalted(why);
+        _services.Failure.ReportHalted(reason);
     }
 
     public void FailLog(StorageFailedException failure, Instant now)
@@ -539,33 +552,33 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     }
 
     /// <summary>
-    /// Stops the group in its next turn, without waiting for it. The node no longer participates in the group.
+    /// Stops the group in the next turn, without waiting. The node no longer participates in the group.
     /// </summary>
-    internal void Abandon(string why) => _inbox.Post(_ => End(why));
+    internal void Abandon(string reason) => _inbox.Post(_ => End(reason));
 
     // Fail all waiters: this actor never runs again, so not even their deadlines would fire.
     private protected override void OnFailed(Exception bug) => End($"This node has failed: {bug.Message}");
 
-    private void End(string why)
+    private void End(string reason)
     {
-        GroupInputs left = _inbox.Close(why);
-        _writes.Enqueue(left.Writes);
-        _announcer.Stop(why);
-        _rest.LeavePeers();
+        GroupInputs pending = _inbox.Close(reason);
+        _writes.Enqueue(pending.Writes);
+        _announcer.Stop(reason);
+        _quiescence.LeavePeers();
         _apply.Stop();
         _log.Close();
         _writes.EndAll(
-            appended: write => new UnknownOutcomeException(why, write.Id),
-            other: _ => new RejectedException(RejectReason.Stopping, why)
+            appended: write => new UnknownOutcomeException(reason, write.Id),
+            other: _ => new RejectedException(RejectReason.Stopping, reason)
         );
-        var unread = new ReadFailedException(RejectReason.Stopping, why);
-        left.Reads.ForEach(read => read.TryFail(unread));
-        _reads.EndConfirming(unread);
-        _reads.EndWaiting(unread);
-        _members.AbandonChanges(_ => why);
-        _snapshots.RefuseAll(new RejectedException(RejectReason.Stopping, why));
+        var readError = new ReadFailedException(RejectReason.Stopping, reason);
+        pending.Reads.ForEach(read => read.TryFail(readError));
+        _reads.EndConfirming(readError);
+        _reads.EndWaiting(readError);
+        _members.AbandonChanges(_ => reason);
+        _snapshots.RefuseAll(new RejectedException(RejectReason.Stopping, reason));
         _comparison.Stop();
-        _leadership.Stop(why);
+        _leadership.Stop(reason);
         _ended.TrySetResult();
     }
 }

@@ -4,8 +4,8 @@ namespace Graft;
 
 /// <summary>Notifies the node of the other groups that this group's log creates and deletes.</summary>
 /// <remarks>
-/// The log records a deleted group's creation before its deletion, and this node may have removed that group from its
-/// own log before restarting. If notified immediately, the node would bootstrap the group again, empty, and serve it
+/// The log records a deleted group's creation before the deletion, and this node may have removed that group from local
+/// storage before restarting. If notified immediately, the node would bootstrap and serve an empty copy of the group
 /// until the replay reached the deletion. Notifications are therefore held until all entries that were in the log at
 /// startup are applied.
 /// </remarks>
@@ -44,7 +44,7 @@ internal sealed class GroupAnnouncer(
     /// </summary>
     internal void Record(GroupId group, Membership members, LogIndex at)
     {
-        // A repeated creation keeps the index of the first.
+        // If the log creates the same group twice, keep the index of the first entry.
         bool isKnown = _pending.TryGetValue(group, out (Membership, LogIndex At) known);
         _pending[group] = (members, isKnown ? LogIndex.Min(known.At, at) : at);
     }
@@ -70,14 +70,17 @@ internal sealed class GroupAnnouncer(
             _pending.Clear();
         }
 
-        // Respond in the turn of the request, because node shutdown waits for these callers before it stops the groups.
+        // Respond in the turn of the request, because node shutdown waits for these callers before stopping the groups.
         foreach (TaskCompletionSource<LogIndex> listener in _listeners)
         {
             _ =
                 _hasReplayed && reads.FirstConfirmed is { } through && apply.Applied >= through
                     ? listener.TrySetResult(through)
                     : listener.TrySetException(
-                        new ReadFailedException(RejectReason.TimedOut, $"This node hasn't applied all of {id} yet.")
+                        new ReadFailedException(
+                            RejectReason.TimedOut,
+                            $"This node has not finished applying the log of {id} yet."
+                        )
                     );
         }
 
@@ -85,9 +88,9 @@ internal sealed class GroupAnnouncer(
     }
 
     /// <summary>Fails the waiting callers when the group stops on this node.</summary>
-    internal void Stop(string why)
+    internal void Stop(string reason)
     {
-        _listeners.ForEach(listener => listener.TrySetException(new RejectedException(RejectReason.Stopping, why)));
+        _listeners.ForEach(listener => listener.TrySetException(new RejectedException(RejectReason.Stopping, reason)));
         _listeners.Clear();
     }
 }

@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Queues a group's inputs, from any thread, until its next turn. Closed when the group stops on this node.
+/// Queues a group's inputs, from any thread, until the group's next turn. Closed when the group stops on this node.
 /// </summary>
 /// <param name="actor">The actor that is scheduled when an input arrives.</param>
 internal sealed class GroupInbox(Actor actor)
@@ -11,19 +11,19 @@ internal sealed class GroupInbox(Actor actor)
     private readonly Lock _gate = new();
     private GroupInputs _incoming = new();
     private GroupInputs _taken = new();
-    private string? _whyClosed;
+    private string? _closeReason;
 
-    /// <summary>The reason that the group stopped, or null while it is running.</summary>
-    internal string? WhyClosed => Volatile.Read(ref _whyClosed);
+    /// <summary>The reason that the group stopped, or null while the group is running.</summary>
+    internal string? WhyClosed => Volatile.Read(ref _closeReason);
 
     /// <summary>Enqueues an input and returns null. If the group has stopped, returns the reason instead.</summary>
     internal string? TryAdd<T>(Func<GroupInputs, List<T>> kind, T input)
     {
         lock (_gate)
         {
-            if (_whyClosed is not null)
+            if (_closeReason is not null)
             {
-                return _whyClosed;
+                return _closeReason;
             }
 
             kind(_incoming).Add(input);
@@ -40,12 +40,12 @@ internal sealed class GroupInbox(Actor actor)
     {
         lock (_gate)
         {
-            if (_whyClosed is null)
+            if (_closeReason is null)
             {
                 _incoming.Writes.Add(write);
             }
 
-            return _whyClosed;
+            return _closeReason;
         }
     }
 
@@ -95,15 +95,17 @@ internal sealed class GroupInbox(Actor actor)
     /// <exception cref="RejectedException">The group has stopped.</exception>
     internal Task<T> InvokeAsync<T>(Action<TaskCompletionSource<T>, Instant> request)
     {
-        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
             ThrowIfClosed();
-            _incoming.Requests.Add((now => request(answer, now), over => answer.TrySetException(over)));
+            _incoming.Requests.Add(
+                (now => request(completion, now), exception => completion.TrySetException(exception))
+            );
         }
 
         actor.Schedule();
-        return answer.Task;
+        return completion.Task;
     }
 
     /// <summary>Posts a notification that may be dropped if the group has stopped.</summary>
@@ -121,9 +123,9 @@ internal sealed class GroupInbox(Actor actor)
     /// <exception cref="RejectedException">The group has stopped.</exception>
     internal void ThrowIfClosed()
     {
-        if (WhyClosed is { } why)
+        if (WhyClosed is { } reason)
         {
-            throw new RejectedException(RejectReason.Stopping, why);
+            throw new RejectedException(RejectReason.Stopping, reason);
         }
     }
 
@@ -140,25 +142,25 @@ internal sealed class GroupInbox(Actor actor)
 
     /// <summary>Closes the inbox and rejects the pending requests.</summary>
     /// <returns>The pending writes and reads, which the caller must reject.</returns>
-    internal GroupInputs Close(string why)
+    internal GroupInputs Close(string reason)
     {
-        GroupInputs late;
+        GroupInputs pending;
         lock (_gate)
         {
-            _whyClosed = why;
-            (late, _incoming) = (_incoming, new GroupInputs());
+            _closeReason = reason;
+            (pending, _incoming) = (_incoming, new GroupInputs());
         }
 
-        // Also reject the request in progress: it may be the one that failed, and nothing else may be tracking its
-        // task.
+        // Also reject the request in progress. That request may be the one that failed, and may have a task that
+        // nothing else tracks.
         _taken.Requests.RemoveRange(0, Math.Max(0, _taken.RequestsBegun - 1));
-        _taken.Requests.AddRange(late.Requests);
-        _taken.Writes.AddRange(late.Writes);
-        _taken.Reads.AddRange(late.Reads);
-        late.Messages.ForEach(static message => message.Release());
+        _taken.Requests.AddRange(pending.Requests);
+        _taken.Writes.AddRange(pending.Writes);
+        _taken.Reads.AddRange(pending.Reads);
+        pending.Messages.ForEach(static message => message.Release());
         foreach ((Action<Instant> _, Action<Exception>? refuse) in _taken.Requests)
         {
-            refuse?.Invoke(new RejectedException(RejectReason.Stopping, why));
+            refuse?.Invoke(new RejectedException(RejectReason.Stopping, reason));
         }
 
         _taken.Requests.Clear();

@@ -12,7 +12,7 @@ internal sealed class GroupInputs
     internal List<(LogWrite Write, Exception? Failure, bool IsNoSpace)> Written { get; } = [];
 
     /// <summary>
-    /// Actions to run in the turn, each with a callback that rejects its caller if the group stops first.
+    /// Actions to run in the turn, each with a callback that fails the caller if the group stops first.
     /// </summary>
     internal List<(Action<Instant> Do, Action<Exception>? Refuse)> Requests { get; } = [];
 

@@ -23,8 +23,8 @@ internal sealed class GroupMembers(
     private readonly SortedDictionary<NodeId, string> _addresses = [];
     private string _ownAddress = "";
 
-    // Addresses of the remaining members, received with this node's removal. If the node was offline meanwhile, it may
-    // know no other members.
+    // Addresses of the remaining members, received with this node's removal. A node that was offline meanwhile may know
+    // no other members.
     private ImmutableArray<(NodeId Node, string Address)> _successors = [];
 
     // The members' status as of this leader's last poll.
@@ -46,18 +46,20 @@ internal sealed class GroupMembers(
         view.Now.Removed is not { } index ? null : new RejectedException(RejectReason.Removed, DescribeRemoval(index));
 
     /// <summary>
-    /// The error for reads that need a freshness check, if this node was removed and so receives no updates; otherwise
-    /// null.
+    /// The error for reads that need a freshness check if this node was removed and therefore receives no updates;
+    /// otherwise null.
     /// </summary>
-    internal ReadFailedException? WhyNotReadHere =>
+    internal ReadFailedException? RemovedReadError =>
         core.IsRetired && RemovedAt is { } index
             ? new ReadFailedException(RejectReason.Removed, DescribeRemoval(index))
             : null;
 
     private string DescribeRemoval(LogIndex index) =>
-        $"{core.Id} was removed from {id} by the configuration at index {index}; ask a member.";
+        $"{core.Id} was removed from {id} by the configuration at index {index}. Send the request to a current member.";
 
-    /// <summary>Returns what a membership change would do, without making it. Must be called on the leader.</summary>
+    /// <summary>
+    /// Returns the plan for a membership change, without making the change. Must be called on the leader.
+    /// </summary>
     /// <exception cref="MembershipRefusedException">This node is not the leader.</exception>
     internal Task<MembersPlan> PlanAsync(MembersRequest request) =>
         inbox.InvokeAsync<MembersPlan>(
@@ -149,7 +151,7 @@ internal sealed class GroupMembers(
     /// <summary>Whether the members in a create-group command match this group's current members.</summary>
     /// <remarks>
     /// A new group starts with the members that this group has at the creating entry. A member that was removed
-    /// meanwhile would count in the new group but never join it.
+    /// meanwhile would count toward the new group's quorum but never join.
     /// </remarks>
     internal bool ArePresent(ReadOnlyMemory<byte> command) =>
         command.Length <= sizeof(ulong)
@@ -161,7 +163,7 @@ internal sealed class GroupMembers(
                 .SequenceEqual(GroupRegistry.Encode(default, core.Membership).AsSpan(sizeof(ulong)))
         );
 
-    /// <summary>Records a node's address from the log. An empty address removes it.</summary>
+    /// <summary>Records a node's address from the log. An empty string removes the address.</summary>
     internal void OnAddress(NodeId node, string address)
     {
         if (address.Length == 0)
@@ -181,10 +183,10 @@ internal sealed class GroupMembers(
         services.AddressLearned?.Invoke(node, address);
     }
 
-    /// <summary>Returns a node's address according to the log, or null if there is none or it is invalid.</summary>
+    /// <summary>Returns a node's address according to the log, or null if the address is missing or invalid.</summary>
     internal NodeAddress? AddressOf(NodeId node) =>
-        NodeAddress.TryParse(NodeAddress.Divide(_addresses.GetValueOrDefault(node, "")).Address, out var noted, out _)
-            ? noted
+        NodeAddress.TryParse(NodeAddress.Divide(_addresses.GetValueOrDefault(node, "")).Address, out var address, out _)
+            ? address
             : null;
 
     /// <summary>Records an authoritative report that a committed configuration no longer includes this node.</summary>
@@ -229,7 +231,8 @@ internal sealed class GroupMembers(
         done.SetException(
             new MembershipRefusedException(
                 MembershipRefusal.NotLeader,
-                $"{core.Id} doesn't lead {id}; {(core.Leader is { } node ? $"{node} does" : "nobody is known to")}.",
+                $"{core.Id} is not the leader of {id}; "
+                    + $"{(core.Leader is { } node ? $"the leader is {node}" : "no leader is known")}.",
                 core.MembershipIndex,
                 core.Leader
             )
@@ -239,12 +242,12 @@ internal sealed class GroupMembers(
 
     private MembersPlan Plan(MembersRequest request, Instant now)
     {
-        var judge = new MembershipChangeValidator(ViewMembers(now), request)
+        var validator = new MembershipChangeValidator(ViewMembers(now), request)
         {
             HasAddress = _addresses.ContainsKey,
             IsHalted = core.IsMemberHalted,
         };
-        return judge.Validate(
+        return validator.Validate(
             core.JudgeMembership(request.Change, request.Expected ?? core.MembershipIndex, now, out Membership next),
             next
         );
@@ -329,15 +332,17 @@ internal sealed class GroupMembers(
             EndChanges(committed);
         }
 
-        AbandonChanges(static change => $"This node was deposed while the change at {change} was on its way.");
+        AbandonChanges(static change =>
+            $"This node lost leadership while the membership change at entry {change} was in progress."
+        );
     }
 
     /// <summary>Fails the pending membership changes with an unknown outcome.</summary>
-    internal void AbandonChanges(Func<EntryId, string> why)
+    internal void AbandonChanges(Func<EntryId, string> describe)
     {
         foreach ((EntryId change, TaskCompletionSource<LogIndex> done) in _changes)
         {
-            done.TrySetException(new UnknownOutcomeException(why(change), new WriteId(change, 0, 0)));
+            done.TrySetException(new UnknownOutcomeException(describe(change), new WriteId(change, 0, 0)));
         }
 
         _changes.Clear();

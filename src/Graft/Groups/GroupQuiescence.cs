@@ -4,7 +4,7 @@ namespace Graft;
 
 /// <summary>
 /// The host's side of quiescence: while the core is quiesced, monitors the liveness of the peers that the group relies
-/// on (docs/internals/protocol.md, "Rest").
+/// on (docs/internals/protocol.md, "Quiescence").
 /// </summary>
 internal sealed class GroupQuiescence
 {
@@ -14,7 +14,7 @@ internal sealed class GroupQuiescence
     private readonly TimeSpan _electionTimeout;
     private readonly List<NodeId> _reliesOn = [];
     private readonly Action<Instant> _wake;
-    private (Term Term, NodeId? Leader)? _restsUnder;
+    private (Term Term, NodeId? Leader)? _quiescedUnder;
 
     internal GroupQuiescence(GroupServices services, RaftCore core, GroupInbox inbox, TimeSpan electionTimeout)
     {
@@ -25,12 +25,12 @@ internal sealed class GroupQuiescence
     /// <summary>Whether this node is the leader of the quiesced group.</summary>
     internal bool IsLeader { get; private set; }
 
-    /// <summary>Wakes the group because a peer that it relies on has gone silent, restarted or come back.</summary>
+    /// <summary>Wakes the group because a monitored peer stopped responding, restarted or reconnected.</summary>
     internal void WakeUp() => _inbox.Post(_wake);
 
     /// <summary>
-    /// Reports to a quiesced core when its peers were last heard from. Must run first in the turn, because the core
-    /// checks its timeouts on every input.
+    /// Reports to a quiesced core when each peer was last heard from. Must run first in the turn, because the core
+    /// checks for timeouts on every input.
     /// </summary>
     internal void VouchForPeers(Instant now)
     {
@@ -41,7 +41,7 @@ internal sealed class GroupQuiescence
 
         foreach (NodeId peer in _reliesOn)
         {
-            // A follower measures its leader's silence from the last message it received, so the leader must not
+            // A follower's election timeout runs from the last message received from the leader, so the leader must not
             // measure from any later time.
             Instant heard = IsLeader ? _services.Peers.HasHeardUsAt(peer) : _services.Peers.HeardAt(peer);
             _core.Vouch(peer, Instant.Earlier(heard, now), now);
@@ -51,16 +51,16 @@ internal sealed class GroupQuiescence
     /// <summary>Starts or stops monitoring the peers as the core enters or leaves quiescence.</summary>
     internal void FollowCore()
     {
-        (Term, NodeId?)? rest = _core.IsResting ? (_core.Term, _core.Leader) : null;
-        if (rest == _restsUnder)
+        (Term, NodeId?)? quiescedUnder = _core.IsResting ? (_core.Term, _core.Leader) : null;
+        if (quiescedUnder == _quiescedUnder)
         {
             return;
         }
 
         LeavePeers();
-        _restsUnder = rest;
+        _quiescedUnder = quiescedUnder;
         IsLeader = _core.Role == Role.Leader;
-        if (rest is not null)
+        if (quiescedUnder is not null)
         {
             foreach (Member member in _core.Membership.Members)
             {

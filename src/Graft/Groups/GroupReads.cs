@@ -4,7 +4,7 @@ namespace Graft;
 
 /// <summary>
 /// Tracks reads from the call until they are submitted to the state machine. Each read waits until the state is as
-/// fresh as its consistency level requires.
+/// fresh as the requested consistency level requires.
 /// </summary>
 internal sealed class GroupReads
 {
@@ -29,8 +29,8 @@ internal sealed class GroupReads
     private readonly List<(PendingRead Read, (LogIndex Index, ulong Order) Wanted)> _stillWaiting = [];
     private ulong _number;
 
-    // The last read index that a quorum confirmed, and when it was requested. Bounded-staleness reads are measured
-    // against this.
+    // The last read index that a quorum confirmed, and the time of the request. Bounded-staleness reads measure the age
+    // of the state from that time.
     private (Instant AskedAt, LogIndex Index) _confirmed = (Instant.DistantPast, LogIndex.Zero);
 
     internal GroupReads(
@@ -70,7 +70,7 @@ internal sealed class GroupReads
     /// <summary>The earliest time at which a read may expire.</summary>
     internal Instant NextDeadline { get; private set; } = Instant.Never;
 
-    /// <summary>Waits until this node's state is as fresh as requested, then queries it. Thread-safe.</summary>
+    /// <summary>Waits until this node's state is as fresh as requested, then runs the query. Thread-safe.</summary>
     internal ValueTask<QueryResult> ReadAsync(
         ReadConsistency consistency,
         ReadOnlyMemory<byte>? query,
@@ -84,19 +84,19 @@ internal sealed class GroupReads
         cancellation.ThrowIfCancellationRequested();
         if (_view.Now.IsWitness && !Planted.WitnessAnswersReads)
         {
-            throw HasNoState();
+            throw CreateWitnessError();
         }
 
-        if (_inbox.WhyClosed is { } over)
+        if (_inbox.WhyClosed is { } reason)
         {
-            throw new ReadFailedException(RejectReason.Stopping, over);
+            throw new ReadFailedException(RejectReason.Stopping, reason);
         }
 
         Instant deadline = _services.Clock.Now + (timeout > TimeSpan.Zero ? timeout : _settings.DefaultTimeout);
         var read = new PendingRead(consistency, query, deadline, cancellation)
         {
             Visit = visit,
-            AnswerTime = answerTime,
+            QueryTimeout = answerTime,
             Ask = ask,
         };
         _meters.Begin(read);
@@ -106,18 +106,19 @@ internal sealed class GroupReads
         {
             _applier.Submit(read);
         }
-        else if (_inbox.TryAdd(static inputs => inputs.Reads, read) is { } ended)
+        else if (_inbox.TryAdd(static inputs => inputs.Reads, read) is { } closeReason)
         {
-            read.TryFail(new ReadFailedException(RejectReason.Stopping, ended));
+            read.TryFail(new ReadFailedException(RejectReason.Stopping, closeReason));
         }
 
         return task;
     }
 
-    private ReadFailedException HasNoState() =>
+    private ReadFailedException CreateWitnessError() =>
         new(
             RejectReason.ApplyHalted,
-            $"This node is a witness of {_settings.Group}: it votes and has no state to read. Ask another."
+            $"This node is a witness of {_settings.Group}: it votes, but has no state to read. "
+                + "Send the read to another node."
         );
 
     /// <summary>Starts the newly arrived reads.</summary>
@@ -148,7 +149,7 @@ internal sealed class GroupReads
 
     private void Confirm(PendingRead read, Instant now)
     {
-        if (_members.WhyNotReadHere is { } removed)
+        if (_members.RemovedReadError is { } removed)
         {
             read.TryFail(removed);
             return;
@@ -157,9 +158,7 @@ internal sealed class GroupReads
         TimeSpan left = read.Deadline - now;
         if (left <= TimeSpan.Zero)
         {
-            read.TryFail(
-                new ReadFailedException(RejectReason.TimedOut, "The deadline had passed before the read could begin.")
-            );
+            read.TryFail(new ReadFailedException(RejectReason.TimedOut, "The read timed out before it could start."));
             return;
         }
 
@@ -173,7 +172,8 @@ internal sealed class GroupReads
     /// <summary>Handles the core's result for a read that needed confirmation.</summary>
     /// <param name="result">The result.</param>
     /// <param name="now">
-    /// The turn's time, as for every call into the core: a later time would be ahead of the core's next input.
+    /// The time of the current turn. Every call into the core must use this time, because a later time would be ahead
+    /// of the core's next input.
     /// </param>
     internal void OnResult(in ReadResult result, Instant now)
     {
@@ -203,29 +203,29 @@ internal sealed class GroupReads
                 Confirm(read, now);
                 break;
             default:
-                read.TryFail(WhyNotConfirmed(result.Outcome, now));
+                read.TryFail(CreateConfirmationError(result.Outcome, now));
                 break;
         }
     }
 
-    private Exception WhyNotConfirmed(ReadOutcome outcome, Instant now) =>
+    private Exception CreateConfirmationError(ReadOutcome outcome, Instant now) =>
         outcome switch
         {
             ReadOutcome.Overloaded => new OverloadedException(
-                $"As many reads wait in {_settings.Group} as may.",
+                $"Too many reads are pending in {_settings.Group}. Retry later.",
                 WriteIntake.RetryAfter
             ),
             ReadOutcome.NoLeader => new ReadFailedException(
                 RejectReason.NoLeader,
-                $"Nobody was known to lead {_settings.Group} in time. {_outage.Explain(now)}"
+                $"Timed out waiting for a leader of {_settings.Group}. {_outage.Explain(now)}"
             ),
             ReadOutcome.Stopped => new ReadFailedException(
                 RejectReason.Stopping,
-                $"The log of this node has failed; {_settings.Group} answers local reads only."
+                $"The log of this node has failed, so {_settings.Group} can serve only local reads on this node."
             ),
             _ => new ReadFailedException(
                 RejectReason.TimedOut,
-                $"No quorum of {_settings.Group} confirmed the read in time."
+                $"Timed out waiting for a quorum of {_settings.Group} to confirm the read."
             ),
         };
 
@@ -243,7 +243,7 @@ internal sealed class GroupReads
             return;
         }
 
-        if (_members.WhyNotReadHere is { } removed)
+        if (_members.RemovedReadError is { } removed)
         {
             read.TryFail(removed);
             return;
@@ -252,7 +252,7 @@ internal sealed class GroupReads
         read.WaitFor = index;
         _waiting.Enqueue(read, (index, ++_number));
 
-        // The entry may be waiting for a thread that is busy with log I/O.
+        // Wake the applier, because the work of applying the entry may be queued on a thread that is busy with log I/O.
         _applier.Wake();
         NextDeadline = Instant.Earlier(
             NextDeadline,
@@ -273,7 +273,7 @@ internal sealed class GroupReads
         }
     }
 
-    // Serving a read that waited for a lost entry would make its writer believe that the state includes the write.
+    // Serving a read that waited for a lost entry would make the writer believe that the state includes the write.
     private void ServeUnlessLost(PendingRead read, LogIndex index)
     {
         if (read.Consistency.Kind == ReadConsistencyKind.AtLeast && IndexGap.Holds(_skipped, index))
@@ -281,17 +281,16 @@ internal sealed class GroupReads
             read.TryFail(
                 new ReadFailedException(
                     RejectReason.Superseded,
-                    $"Entry {index} of {_settings.Group} was lost: the cluster has been recovered from a lost quorum "
-                        + "since. "
-                        + "Read without waiting for it, and look whether your write is there."
+                    $"Entry {index} of {_settings.Group} was lost when the cluster was recovered from a lost "
+                        + "quorum. Read without waiting for that index, and check whether your write is present."
                 )
             );
         }
         else if (_core.LogKind == LogKind.HeadersOnly && !Planted.WitnessAnswersReads)
         {
-            // A node that joins as a witness may have accepted a read before learning its role. It counts entries as
-            // applied without having their payloads.
-            read.TryFail(HasNoState());
+            // A node that joins as a witness may have accepted a read before learning that it is a witness. A witness
+            // counts entries as applied without having their payloads.
+            read.TryFail(CreateWitnessError());
         }
         else
         {
@@ -329,7 +328,7 @@ internal sealed class GroupReads
                 read.TryFail(
                     new ReadFailedException(
                         RejectReason.TimedOut,
-                        $"Entry {wanted.Index} wasn't applied here in time; {_core.Id} has applied up to "
+                        $"Timed out waiting for entry {wanted.Index} to be applied; {_core.Id} has applied up to entry "
                             + $"{_apply.Applied}.{(_log.IsDiskFull ? " Its disk is full." : "")}"
                     )
                 );
@@ -343,22 +342,22 @@ internal sealed class GroupReads
     }
 
     /// <summary>Fails the reads that are waiting for a quorum.</summary>
-    internal void EndConfirming(Exception why)
+    internal void EndConfirming(Exception exception)
     {
         foreach (PendingRead read in _confirming.Values)
         {
-            read.TryFail(why);
+            read.TryFail(exception);
         }
 
         _confirming.Clear();
     }
 
     /// <summary>Fails the reads that are waiting for an entry to be applied.</summary>
-    internal void EndWaiting(Exception why)
+    internal void EndWaiting(Exception exception)
     {
         while (_waiting.TryDequeue(out PendingRead? read, out _))
         {
-            read.TryFail(why);
+            read.TryFail(exception);
         }
     }
 }

@@ -25,7 +25,7 @@ internal sealed record GroupServices
 
     internal required NodeMeters Meters { get; init; }
 
-    /// <summary>Writes events to the host's logger. Null if there is no logger.</summary>
+    /// <summary>Writes events to the host's logger. Null if no logger is configured.</summary>
     internal NodeEvents? Events { get; init; }
 
     internal required SnapshotStore Snapshots { get; init; }
@@ -62,15 +62,17 @@ internal sealed record GroupServices
     internal Action? EpochRisen { get; init; }
 
     /// <summary>
-    /// Called when a group is created or deleted. Receives the group, its initial members (empty if deleted), the
-    /// creating entry (zero if unknown), and whether this node leads the group whose log records it.
+    /// Called when a group is created or deleted. Receives the group, the initial members (empty if deleted), the
+    /// creating entry (zero if unknown), and whether this node leads the group whose log records the change.
     /// </summary>
     internal Action<GroupId, Membership, LogIndex, bool>? GroupCreated { get; init; }
 
-    /// <summary>Called when the log records a node's address. An empty address removes it.</summary>
+    /// <summary>Called when the log records a node's address. An empty string removes the address.</summary>
     internal Action<NodeId, string>? AddressLearned { get; init; }
 
-    /// <summary>Returns what was recovered from the log for a group at node startup, or null if nothing was.</summary>
+    /// <summary>
+    /// Returns the group's data as recovered from the log at node startup, or null if the log had none.
+    /// </summary>
     internal RecoveredGroup? FindInLog(GroupId id)
     {
         ImmutableArray<RecoveredGroup> groups = Log.Recovery.Groups;

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>A group's startup settings, other than the options of its Raft core.</summary>
+/// <summary>A group's startup settings, other than the options of the Raft core.</summary>
 internal sealed record GroupSettings
 {
     internal GroupId Group { get; init; }
@@ -42,8 +42,8 @@ internal sealed record GroupSettings
     internal TimeSpan ClockBound { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long a call waits for a leader when none can be elected. With the maximum value, the call waits until its
-    /// own deadline.
+    /// How long a call waits for a leader when none can be elected. With the maximum value, the call waits until the
+    /// caller's deadline.
     /// </summary>
     internal TimeSpan OutageTimeout { get; init; } = TimeSpan.MaxValue;
 

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>An immutable view of a group as of its last turn, readable from any thread.</summary>
+/// <summary>An immutable view of a group as of the last turn, readable from any thread.</summary>
 internal sealed record GroupView(
     Role Role,
     Term Term,
@@ -28,8 +28,8 @@ internal sealed record GroupView(
     internal bool IsRestoring { get; init; }
 
     /// <summary>
-    /// Increases whenever the state machine halts or a restore begins. While it stays the same, the state has followed
-    /// the log without interruption.
+    /// Increases whenever the state machine halts or a restore begins. An unchanged value means that the state has
+    /// followed the log without interruption.
     /// </summary>
     internal int Interruptions { get; init; }
 

@@ -3,6 +3,6 @@ namespace Graft;
 /// <summary>The owner of the buffer that holds a run of consecutive entries.</summary>
 internal interface IEntryOwner
 {
-    /// <summary>Called when the last of the entries is no longer in use.</summary>
+    /// <summary>Releases the buffer. Called when none of the entries is in use anymore.</summary>
     void Release();
 }

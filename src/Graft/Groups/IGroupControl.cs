@@ -11,15 +11,17 @@ internal interface IGroupControl
     /// <summary>
     /// Halts applying on this node. Callers waiting for entries to be applied fail, and leadership is transferred.
     /// </summary>
-    /// <param name="why">The reason.</param>
+    /// <param name="reason">The reason.</param>
     /// <param name="now">The turn's time.</param>
-    /// <param name="isHolding">Whether the state is intact and is holding before an entry.</param>
-    void Halt(ApplyHaltedException why, Instant now, bool isHolding = false);
+    /// <param name="isHolding">
+    /// Whether the state is intact, because applying stopped before the entry was submitted.
+    /// </param>
+    void Halt(ApplyHaltedException reason, Instant now, bool isHolding = false);
 
     /// <summary>Handles a disk failure in the log or in a snapshot.</summary>
     void FailLog(StorageFailedException failure, Instant now);
 
-    /// <summary>Fetches another node's state, retrying until this node has the state that it needs.</summary>
+    /// <summary>Fetches another node's state, retrying until this node has the required state.</summary>
     /// <param name="holders">The nodes that have the state.</param>
     /// <param name="beyond">The snapshot must end after this entry.</param>
     void FetchState(IReadOnlyList<NodeId> holders, LogIndex beyond);

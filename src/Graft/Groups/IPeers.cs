@@ -8,31 +8,33 @@ namespace Graft;
 internal interface IPeers
 {
     /// <summary>
-    /// Sends a message, copying any entry data that it needs before returning. A message that cannot be sent is
-    /// dropped, which Raft tolerates.
+    /// Sends a message, copying any required entry data before returning. A message that cannot be sent is dropped,
+    /// which Raft tolerates.
     /// </summary>
     /// <returns>False if the message is known to be dropped.</returns>
     bool Send(GroupId group, in Message message, ReadOnlySpan<StoredEntry> entries);
 
     /// <summary>
-    /// Signals that a node is now needed. If its connection is in reconnect backoff, the next attempt starts
+    /// Signals that a node is now needed. If the connection is in reconnect backoff, the next attempt starts
     /// immediately.
     /// </summary>
     void ReconnectNow(NodeId node) { }
 
     /// <summary>
-    /// Returns when a node was last heard from, for any group, or the distant past if it has never been connected. A
-    /// closed connection doesn't affect this, because the node may still be alive.
+    /// Returns when a node was last heard from, for any group, or the distant past if the node has never connected.
+    /// Closing a connection doesn't change the result, because the node may still be alive.
     /// </summary>
     Instant HeardAt(NodeId node);
 
     /// <summary>
-    /// Returns the latest time at which a node is known to have heard from this one: it has acknowledged a message sent
-    /// then.
+    /// Returns the latest time at which a node is known to have heard from this one, which is the send time of the last
+    /// message that the node acknowledged.
     /// </summary>
     Instant HasHeardUsAt(NodeId node) => HeardAt(node);
 
-    /// <summary>Returns the incarnation of a connected node, or unknown if it is not connected.</summary>
+    /// <summary>
+    /// Returns the incarnation of a node, or <see cref="Incarnation.Unknown"/> if the node is not connected.
+    /// </summary>
     Incarnation IncarnationOf(NodeId node);
 
     /// <summary>
@@ -40,10 +42,10 @@ internal interface IPeers
     /// </summary>
     TimeSpan ShortestTimeout => TimeSpan.MaxValue;
 
-    /// <summary>The election timeout that another node has announced; null if it hasn't.</summary>
+    /// <summary>Returns the election timeout that another node has announced, or null if none was announced.</summary>
     TimeSpan? ElectionTimeoutOf(NodeId node) => null;
 
-    /// <summary>Returns the status of this node's link to another node, or null if there is no link.</summary>
+    /// <summary>Returns the status of this node's link to another node, or null if no link exists.</summary>
     LinkStatus? LinkOf(NodeId node) => null;
 
     /// <summary>Returns the address that another node has advertised, or null if none is known.</summary>
@@ -56,24 +58,24 @@ internal interface IPeers
     void FetchSnapshot(GroupActor group, Snapshot snapshot, NodeId from);
 
     /// <summary>
-    /// Fetches a state that this node lacks from other nodes, retrying until the group reports that it has the state.
+    /// Fetches a missing state from other nodes, retrying until the group no longer needs one.
     /// </summary>
     /// <param name="group">The group.</param>
     /// <param name="holders">The nodes that have the state.</param>
-    /// <param name="beyond">The last entry applied here. The snapshot must end after it.</param>
+    /// <param name="beyond">The last entry applied here. The snapshot must end after this entry.</param>
     void FetchState(GroupActor group, IReadOnlyList<NodeId> holders, LogIndex beyond) { }
 
     /// <summary>Queries nodes for their applied indexes.</summary>
     /// <param name="group">The group.</param>
     /// <param name="nodes">The nodes to query.</param>
-    /// <param name="told">
+    /// <param name="onResponses">
     /// Receives the responses that arrive within a second. Nodes that don't respond are omitted.
     /// </param>
     void QueryApplied(
         GroupId group,
         IReadOnlyList<NodeId> nodes,
-        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told
-    ) => told([]);
+        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> onResponses
+    ) => onResponses([]);
 
     /// <summary>Cancels fetching a snapshot.</summary>
     void AbandonSnapshot(GroupId group, EntryId last);

@@ -26,7 +26,7 @@ internal sealed class Leadership(
     private string? _stopped;
     private TaskCompletionSource<TransferResult>? _transfer;
 
-    // A transfer that has succeeded, and whose caller waits until the target has its leadership token.
+    // A transfer that has succeeded, and whose caller waits until the target has a leadership token.
     private (TaskCompletionSource<TransferResult> Caller, TransferResult Result, Instant Deadline)? _succeeded;
     private bool _hasShorterTimeouts;
     private volatile bool _awaitsFirstToken;
@@ -39,11 +39,13 @@ internal sealed class Leadership(
 
     /// <summary>
     /// A token that is canceled as soon as this node stops being the leader, or another node may have become leader
-    /// (<see cref="RaftCore.OnlyLeaderUntil"/>). It is already canceled if that is the case now.
+    /// (<see cref="RaftCore.OnlyLeaderUntil"/>). If that is already the case, the token is already canceled.
     /// </summary>
     internal CancellationToken LeadingToken => Volatile.Read(ref _leading)?.Token ?? Cancelled;
 
-    /// <summary>Whether this node has won an election and no quorum has answered it yet. Thread-safe.</summary>
+    /// <summary>
+    /// Whether this node has won an election but has not received responses from a quorum yet. Thread-safe.
+    /// </summary>
     internal bool AwaitsFirstToken => _awaitsFirstToken;
 
     /// <summary>Waits until this node is the leader.</summary>
@@ -62,9 +64,9 @@ internal sealed class Leadership(
                 return leading;
             }
 
-            if (Volatile.Read(ref _stopped) is { } why)
+            if (Volatile.Read(ref _stopped) is { } reason)
             {
-                throw new RejectedException(RejectReason.Stopping, why);
+                throw new RejectedException(RejectReason.Stopping, reason);
             }
 
             await HereAsync(begun.Task).WaitAsync(cancellation);
@@ -72,15 +74,16 @@ internal sealed class Leadership(
     }
 
     /// <summary>
-    /// A token that is canceled when this node knows of no leader. It is already canceled if that is the case now.
+    /// A token that is canceled when this node no longer knows of a leader. While no leader is known, the token is
+    /// already canceled.
     /// </summary>
-    internal CancellationToken InTouchToken => Volatile.Read(ref _inTouch)?.Token ?? Cancelled;
+    internal CancellationToken LeaderKnownToken => Volatile.Read(ref _inTouch)?.Token ?? Cancelled;
 
     /// <summary>
     /// A token that is canceled as soon as the leader differs from the one in the group's view, or becomes unknown. Get
     /// the token before reading the view.
     /// </summary>
-    internal CancellationToken ReignToken =>
+    internal CancellationToken LeaderChangeToken =>
         LazyInitializer.EnsureInitialized(ref _reign, static () => new CancellationTokenSource()).Token;
 
     /// <summary>Transfers leadership and returns the outcome.</summary>
@@ -109,28 +112,30 @@ internal sealed class Leadership(
             }
         );
 
-    // A cancelable wait completes wherever its task does. This wrapper's task completes on the caller's context.
+    // A cancelable wait resumes on the thread that completes the awaited task. This wrapper's task completes on the
+    // caller's context instead.
     private static async Task HereAsync(Task work) => await work;
 
     private string Describe(TransferRefusal refusal, NodeId? target) =>
         refusal switch
         {
-            TransferRefusal.NotLeader => $"{core.Id} doesn't lead {id}; ask "
-                + $"{(core.Leader is { } leader ? leader.ToString() : "again once somebody does")}.",
-            TransferRefusal.InProgress => $"Leadership of {id} is being handed over already.",
-            TransferRefusal.NotEligible => $"{target} is no voter of {id} that stores payloads.",
-            TransferRefusal.AlreadyLeader => $"{target} leads {id} already.",
+            TransferRefusal.NotLeader => $"{core.Id} is not the leader of {id}; retry "
+                + $"{(core.Leader is { } leader ? $"on {leader}" : "once a leader is elected")}.",
+            TransferRefusal.InProgress => $"A leadership transfer for {id} is already in progress.",
+            TransferRefusal.NotEligible =>
+                $"{target} can't lead {id}: the new leader must be a voter and must not be a witness.",
+            TransferRefusal.AlreadyLeader => $"{target} is already the leader of {id}.",
             TransferRefusal.NobodyEligible when (target ?? core.Successor) is { } node && core.IsMemberHalted(node) => (
                 target is null
                     ? $"No other voter can lead {id} now: the state machine of {node} has halted"
                     : $"{node} can't lead {id}: its state machine has halted"
-            ) + ", so it would reject every write. Its log gives the cause. Nothing was changed.",
+            ) + ", so it would reject every write. Check that node's logs for the cause. Nothing was changed.",
             TransferRefusal.NobodyEligible when core.IsStateFarBehind(target) =>
-                $"{target?.ToString() ?? "The next leader"} would keep callers waiting: much of the log isn't applied "
-                    + "there yet. Try again later. Nothing was changed.",
+                $"{target?.ToString() ?? "The next leader"} is too far behind in applying the log, and would keep "
+                    + "callers waiting. Retry later. Nothing was changed.",
             TransferRefusal.NobodyEligible when target is not null =>
-                $"{target} hasn't answered lately, so it can't take over. Nothing was changed.",
-            TransferRefusal.NobodyEligible => $"Nobody else can lead {id} now: no other voter has answered lately.",
+                $"{target} can't become leader, because it has not responded recently. Nothing was changed.",
+            TransferRefusal.NobodyEligible => $"No other voter can lead {id} now: none has responded recently.",
             _ => $"The log of {core.Id} has failed.",
         };
 
@@ -162,7 +167,7 @@ internal sealed class Leadership(
         }
     }
 
-    // Nodes normally have the same election timeout, and then this costs one comparison.
+    // Nodes normally have the same election timeout, and then this method costs only one comparison.
     private void UpdateTimeoutsOfMembers()
     {
         bool hadShorter = _hasShorterTimeouts;
@@ -186,7 +191,7 @@ internal sealed class Leadership(
     }
 
     /// <summary>
-    /// The time at which this node may stop being the only leader, unless it hears from its peers before then.
+    /// The time after which another node may be leader, unless this node hears from its peers before then.
     /// </summary>
     internal Instant NextDeadline { get; private set; } = Instant.Never;
 
@@ -196,10 +201,11 @@ internal sealed class Leadership(
         UpdateTimeoutsOfMembers();
         Instant end = _stopped is null ? core.OnlyLeaderUntil : Instant.DistantPast;
 
-        // A quiesced group has no timer. It is woken before then if a peer goes silent.
+        // A quiesced group has no timer, but is woken before the end of the period if a peer goes silent.
         NextDeadline = end > now && !core.IsResting ? end : Instant.Never;
 
-        // The target gets its token when a quorum has answered it, which its first commit proves.
+        // The target of a transfer gets a leadership token once a quorum has responded. The first commit in the
+        // target's term proves that this has happened.
         if (_succeeded is { Deadline: var deadline } && now < deadline && !core.IsTermCommitted)
         {
             NextDeadline = Instant.Earlier(NextDeadline, deadline);
@@ -213,7 +219,8 @@ internal sealed class Leadership(
         {
             Cancel(ref _leading);
 
-            // A leader that hands over at once, or whose replies are very slow, commits without getting a token.
+            // A leader that transfers leadership immediately, or that receives responses very slowly, commits without
+            // getting a token.
             if (_awaitsFirstToken && core.Role == Role.Leader && core.IsTermCommitted)
             {
                 _awaitsFirstToken = false;
@@ -231,11 +238,11 @@ internal sealed class Leadership(
     internal void End() => Cancel(ref _leading);
 
     /// <summary>Called when the group stops on this node.</summary>
-    internal void Stop(string why)
+    internal void Stop(string reason)
     {
         ReportSuccess();
-        _transfer?.TrySetException(new RejectedException(RejectReason.Stopping, why));
-        Volatile.Write(ref _stopped, why);
+        _transfer?.TrySetException(new RejectedException(RejectReason.Stopping, reason));
+        Volatile.Write(ref _stopped, reason);
         Cancel(ref _leading);
         Cancel(ref _inTouch);
         Interlocked.Exchange(ref _begun, null)?.TrySetResult();
@@ -269,11 +276,11 @@ internal sealed class Leadership(
         }
     }
 
-    private string WhyNotLeading(GroupView before, GroupView after) =>
-        after.Term > before.Term ? "another term has begun"
+    private string StepDownReason(GroupView before, GroupView after) =>
+        after.Term > before.Term ? "a newer term has started"
         : after.Halted is not null ? "its state machine has halted"
-        : !after.Membership.IsVoter(core.Id) ? "it is no voter any more"
-        : "too few voters have answered";
+        : !after.Membership.IsVoter(core.Id) ? "it is no longer a voter"
+        : "too few voters have responded";
 
     private static bool IsCandidateOrLeader(Role role) => role is Role.Candidate or Role.Leader;
 
@@ -282,7 +289,7 @@ internal sealed class Leadership(
         Cancel(ref _reign);
         if (before.Role == Role.Leader && after.Role != Role.Leader)
         {
-            services.Events?.LeadsNoMore(id, after.Term, WhyNotLeading(before, after));
+            services.Events?.LeadsNoMore(id, after.Term, StepDownReason(before, after));
         }
 
         if (after.Leader is not { } leader)
@@ -312,7 +319,7 @@ internal sealed class Leadership(
         }
     }
 
-    // The leader of a quiesced group sends nothing, and counts as alive while its node is heard from in other groups.
+    // The leader of a quiesced group sends no heartbeats, and counts as alive while any traffic arrives from that node.
     private TimeSpan SilenceOf(NodeId? leader)
     {
         TimeSpan silence = core.LeaderSilence ?? TimeSpan.Zero;

@@ -3,12 +3,13 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Leaves leading to others when this node is unfit for it: its state machine has stopped, waits or has no room, or
-/// nobody else's wall clock agrees with its own.
+/// Transfers leadership away when this node is unfit to lead: the state machine has halted, is delaying a suspected
+/// entry or lacks disk space, or the wall clock is ahead of the other voters' clocks.
 /// </summary>
 /// <remarks>
-/// It goes on leading while nobody else can, and tries again after a while. It can still win an election: it may be the
-/// only one with the newest entries. A halted leader hands over as soon as a voter that isn't halted can take over.
+/// An unfit node remains leader while no other node can take over, and retries the transfer later. The node can still
+/// win an election, because no other node may have the newest entries. A halted leader transfers leadership as soon as
+/// a voter that isn't halted can take over.
 /// </remarks>
 internal sealed class LeadershipDeferral(
     GroupServices services,
@@ -24,20 +25,21 @@ internal sealed class LeadershipDeferral(
     // effect.
     private const int Pause = 20;
 
-    // In election timeouts. A transfer that fails takes one; during the other the leader accepts requests to skip.
+    // The retry interval of a halted leader, in election timeouts. A failed transfer takes one timeout; during the
+    // second, the leader accepts requests to skip an entry.
     private const int HaltedPause = 2;
 
-    // Every connected voter reports its clock within this time.
+    // Every connected voter reports a clock reading within this time.
     private static readonly TimeSpan PongsMax = TimeSpan.FromSeconds(2);
 
     private readonly EntryClock _clock = new(services, settings, core, apply, electionTimeout);
     private bool _isAhead;
     private bool _isReported;
 
-    /// <summary>The time of this node's last attempt to hand over leadership.</summary>
+    /// <summary>The time of this node's last attempt to transfer leadership.</summary>
     private Instant _deferredAt = Instant.DistantPast;
 
-    /// <summary>When a halted leader may next try to hand over to a voter that isn't halted.</summary>
+    /// <summary>When a halted leader may next try to transfer leadership to a voter that isn't halted.</summary>
     private Instant _retryAt = Instant.DistantPast;
 
     /// <summary>The time of the next check of this leader's fitness. Never while the node is not the leader.</summary>
@@ -47,8 +49,9 @@ internal sealed class LeadershipDeferral(
     internal void CheckNow(Instant now) => NextDeadline = now;
 
     /// <summary>
-    /// Whether this halted leader expects to be replaced shortly, so that writes should wait instead of failing. Before
-    /// its first commit it doesn't know yet whether its followers have halted too.
+    /// Whether this halted leader expects to be replaced shortly, so that writes should wait instead of failing. Also
+    /// true before the first commit of the term, when the leader doesn't know yet whether the followers have halted
+    /// too.
     /// </summary>
     internal bool ExpectsSuccessor(Instant now) =>
         core.IsTransferring || !core.IsTermCommitted || CanHandOverHalted(now);
@@ -67,8 +70,8 @@ internal sealed class LeadershipDeferral(
         return time;
     }
 
-    // After a machine was suspended, its clock jumps forward, and the other clocks appear to lag until their next
-    // pongs.
+    // When a machine resumes from suspend, the local clock jumps forward, and the other clocks appear to lag until the
+    // next ping responses arrive.
     private void CheckClock(Instant now)
     {
         bool wasAhead = _isAhead;
@@ -103,7 +106,7 @@ internal sealed class LeadershipDeferral(
             core.TransferLeadership(target: null, electionTimeout, isLeaving: true, now);
             (_retryAt, NextDeadline) = (now + (electionTimeout * HaltedPause), now + (electionTimeout * Pause));
         }
-        else if (now >= NextDeadline || (poison.IsOnTrial && NextDeadline == Instant.Never))
+        else if (now >= NextDeadline || (poison.IsDelayingSuspect && NextDeadline == Instant.Never))
         {
             _clock.Compare(now);
             NextDeadline = Instant.Never;
@@ -113,7 +116,7 @@ internal sealed class LeadershipDeferral(
                 services.Events?.ClockIsAhead(settings.Group, _clock.Excess);
             }
 
-            if (apply.Halted is not null || poison.IsOnTrial || log.IsLowOnSpace || _clock.Excess > TimeSpan.Zero)
+            if (apply.Halted is not null || poison.IsDelayingSuspect || log.IsLowOnSpace || _clock.Excess > TimeSpan.Zero)
             {
                 HandOver(now);
                 NextDeadline = now + (electionTimeout * Pause);
@@ -125,13 +128,14 @@ internal sealed class LeadershipDeferral(
     {
         NodeId? target = _clock.Excess > TimeSpan.Zero ? FindBetterClock(now) : null;
 
-        // Only a halted leader hands over to a halted voter: that one may have stopped at an entry that it can skip.
+        // Only a halted leader transfers leadership to a halted voter, because that voter may have stopped at an entry
+        // that can be skipped.
         if (
             target is not null
             || (_clock.Excess == TimeSpan.Zero && (apply.Halted is not null || core.HasRunningSuccessor))
         )
         {
-            // Ignore a refusal: it means that no other node can take over now.
+            // Ignore a refusal, which means that no other node can take over now.
             core.TransferLeadership(target, electionTimeout, isLeaving: true, now);
             _deferredAt = now;
         }
@@ -139,7 +143,7 @@ internal sealed class LeadershipDeferral(
 
     // Transfer only to a node whose clock is less far ahead of the majority than ours; otherwise two nodes that are
     // both ahead would pass leadership back and forth forever. Among the clocks that agree with the majority, pick the
-    // latest, so that log time need not wait for it to catch up.
+    // latest, so that the new leader's clock catches up with the log time soonest.
     private NodeId? FindBetterClock(Instant now)
     {
         List<(Member? Voter, TimeSpan Offset)> clocks = _clock.Voters.List();

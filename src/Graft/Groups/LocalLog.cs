@@ -5,9 +5,9 @@ namespace Graft;
 
 /// <summary>A group's log on this node: the in-memory entries, the pending disk writes and their results.</summary>
 /// <remarks>
-/// Writes complete in submission order, except that a full disk runs writes that free space before writes that need it.
-/// Writes refused by a full disk are discarded together. The core then reissues the urgent ones immediately, and the
-/// rest once space is available.
+/// Writes complete in submission order, except that on a full disk, writes that free space run before writes that need
+/// space. Writes rejected by a full disk are discarded together. The core then reissues the urgent ones immediately,
+/// and the rest once space is available.
 /// </remarks>
 internal sealed class LocalLog : ILogCompletion, IEntrySource
 {
@@ -24,7 +24,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     private readonly Stack<PayloadBlock> _freeBlocks = new();
     private readonly Queue<(LogWrite Write, PersistReceipt? Receipt)> _writes = new();
 
-    // Compactions that completed ahead of writes refused by the full disk.
+    // Compactions that completed ahead of writes rejected by the full disk.
     private readonly HashSet<LogWrite> _wentAhead = [];
 
     private ulong _writesSubmitted;
@@ -87,7 +87,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <summary>Whether disk space is low for the log or for the state machine.</summary>
     internal bool IsLowOnSpace => _isLowOnSpace;
 
-    /// <summary>The error with which the log failed, or null if it hasn't failed.</summary>
+    /// <summary>The error with which the log failed, or null if there has been no failure.</summary>
     internal StorageFailedException? Failure { get; private set; }
 
     /// <summary>The size of the in-memory entries, in bytes.</summary>
@@ -105,7 +105,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
 
     void ILogCompletion.NoSpace(LogWrite write) => Report(write, null, isNoSpace: true);
 
-    void ILogCompletion.Failed(LogWrite write, Exception why) => Report(write, why, isNoSpace: false);
+    void ILogCompletion.Failed(LogWrite write, Exception exception) => Report(write, exception, isNoSpace: false);
 
     private void Report(LogWrite write, Exception? failure, bool isNoSpace) =>
         _inbox.Report(static inputs => inputs.Written, (write, failure, isNoSpace));
@@ -113,19 +113,19 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <summary>Returns the time of the next disk check, unless another event triggers a turn first.</summary>
     internal Instant NextDeadline(Instant now)
     {
-        // There is nothing to retry until the last write completes, and its completion wakes the group. Setting a
-        // deadline would busy-wait during a slow fsync.
+        // There is nothing to retry until the last write completes, which wakes the group anyway. Setting a deadline
+        // would busy-wait during a slow fsync.
         Instant retryAt = _inFlight == 0 ? _retryAt : Instant.Never;
 
         // A quiesced group has no other trigger to check whether space is available again.
         return Instant.Earlier(retryAt, _hasReportedFull ? now + DiskRetry : Instant.Never);
     }
 
-    /// <summary>Steps the core with a message, and stores the entries that it accepts.</summary>
+    /// <summary>Passes a message to the core, and stores the entries that the core accepts.</summary>
     internal void Step(ReceivedMessage received, Instant now)
     {
-        // Entries already in the log are in memory or on disk. Count them before stepping the core, because afterwards
-        // it contains all of them.
+        // Entries already in the log are in memory or on disk. Count them before stepping the core, because afterward
+        // the core's log contains the new entries too.
         ReadOnlySpan<StoredEntry> entries = received.Entries;
         LogIndex committed = _core.CommitIndex;
         int known = 0;
@@ -157,8 +157,8 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
             end++;
         }
 
-        // Copy the entries and release the frame: it may also hold other groups' entries, and counts against a limit
-        // shared by all groups.
+        // Copy the entries and release the network frame, which may also hold other groups' entries and counts against
+        // a limit shared by all groups.
         ReadOnlySpan<StoredEntry> accepted = entries[known..end];
         if (Planted.KeptEntriesHoldFrames)
         {
@@ -201,7 +201,9 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <summary>Called when the group stops on this node.</summary>
     internal void Close() => _tail.Close();
 
-    /// <summary>Rents a block for the payloads of new entries. <see cref="Append"/> takes ownership of it.</summary>
+    /// <summary>
+    /// Rents a block for the payloads of new entries. <see cref="Append"/> takes ownership of the block.
+    /// </summary>
     internal PayloadBlock RentBlock(int bytes) => PayloadBlock.Rent(_freeBlocks, bytes);
 
     /// <summary>Stores entries that this node created as leader.</summary>
@@ -271,7 +273,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         Submit(write, order.Receipt);
     }
 
-    /// <summary>Rewrites the group's row.</summary>
+    /// <summary>Rewrites the group's state record in the log (<see cref="GroupRow"/>).</summary>
     /// <param name="lost">Lost entries that the log doesn't record as lost yet, or null if there are none.</param>
     internal void WriteRow(LostEntries? lost = null)
     {
@@ -306,14 +308,14 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         ulong trailing = _services.Log.IsTooLong(Group) ? 0 : Math.Min(_settings.TrailingEntries, last.Value);
 
         // A follower that lags by more bytes than the snapshot's size catches up faster from the snapshot.
-        LogIndex cheaper = _lengths.Back(last, Math.Max(_settings.SnapshotLogBytes, snapshot.Bytes));
-        _compactable = LogIndex.Max(_compactable, LogIndex.Max(new LogIndex(last.Value - trailing), cheaper));
+        LogIndex sizeLimit = _lengths.Back(last, Math.Max(_settings.SnapshotLogBytes, snapshot.Bytes));
+        _compactable = LogIndex.Max(_compactable, LogIndex.Max(new LogIndex(last.Value - trailing), sizeLimit));
     }
 
     /// <summary>Compacts the log as far as both the snapshot and the state machine's durable index allow.</summary>
     /// <remarks>
-    /// The snapshot alone would be enough for a restart, but it would have to be restored in full where replaying a few
-    /// entries would do.
+    /// The snapshot alone would be enough for a restart, but restoring a whole snapshot costs more than replaying a few
+    /// entries on top of the on-disk state.
     /// </remarks>
     internal void Compact(Instant now)
     {
@@ -366,24 +368,24 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <returns>Whether space has just become low.</returns>
     internal bool CheckSpace(bool isMachineFull)
     {
-        bool isShort = isMachineFull || _services.Log.IsShortOfRoom;
-        bool wasShort = _isLowOnSpace;
-        if (isShort != wasShort)
+        bool isLow = isMachineFull || _services.Log.IsShortOfRoom;
+        bool wasLow = _isLowOnSpace;
+        if (isLow != wasLow)
         {
-            Volatile.Write(ref _isLowOnSpace, isShort);
+            Volatile.Write(ref _isLowOnSpace, isLow);
         }
 
-        return isShort && !wasShort;
+        return isLow && !wasLow;
     }
 
     /// <summary>Handles the results of disk writes.</summary>
     /// <returns>The error if the log has failed; otherwise null.</returns>
     internal StorageFailedException? HandleResults(
-        List<(LogWrite Write, Exception? Failure, bool IsNoSpace)> answers,
+        List<(LogWrite Write, Exception? Failure, bool IsNoSpace)> results,
         Instant now
     )
     {
-        foreach ((LogWrite write, Exception? failure, bool isNoSpace) in answers)
+        foreach ((LogWrite write, Exception? failure, bool isNoSpace) in results)
         {
             _inFlight--;
             if (failure is not null)
@@ -394,7 +396,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
 
             if (isNoSpace)
             {
-                // Writes submitted after this one are refused too.
+                // Writes submitted after this one are rejected too.
                 _retryAt = _isFull ? _retryAt : now + DiskRetry;
                 (_isFull, _hasRefused) = (true, true);
                 continue;
@@ -420,8 +422,8 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
             }
         }
 
-        // Wait until every write has completed. Otherwise one that is still queued in the log could end up after its
-        // successors.
+        // Wait until every write has completed. Otherwise a write that is still queued in the log could be stored after
+        // later writes.
         if (_inFlight == 0 && _hasRefused)
         {
             DiscardRefused(now);
@@ -448,14 +450,14 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         }
     }
 
-    // Refused commands must not block other writes. The core reissues terms, votes and truncations without them in this
-    // same turn.
+    // Commands that the full disk rejected must not block other writes. In this same turn, the core reissues terms,
+    // votes and truncations without the commands.
     private void DiscardRefused(Instant now)
     {
         _hasRefused = false;
         if (!_writes.Any(static each => !each.Write.IsEssential))
         {
-            // Even the log's reserve is exhausted. The same writes are retried later.
+            // Even the log's reserved disk space is exhausted. The same writes are retried later.
             return;
         }
 
@@ -477,7 +479,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         _replacesRefused = true;
         foreach (LogWrite write in others)
         {
-            // These writes came from the host rather than the core, and don't depend on anything that was refused.
+            // These writes came from the host rather than the core, and don't depend on any rejected write.
             Submit(write, null);
         }
     }

@@ -5,22 +5,22 @@ namespace Graft;
 
 /// <summary>Estimates the number of log bytes between two entries of a group.</summary>
 /// <remarks>
-/// Keeps one running total per <see cref="Step"/> bytes, so it needs little memory and is accurate to about that size.
+/// Keeps one running total per <see cref="Step"/> bytes, which needs little memory and is accurate to about that size.
 /// </remarks>
 internal sealed class LogLengths
 {
     internal const long Step = 256 << 10;
 
     // The last entry of each chunk, with the cumulative size up to that entry.
-    private readonly List<(LogIndex Last, long Total)> _pieces = [];
-    private long _begun;
+    private readonly List<(LogIndex Last, long Total)> _chunks = [];
+    private long _lastChunkBytes;
 
     /// <param name="found">The runs of entries that the log contained at startup.</param>
     internal LogLengths(ReadOnlySpan<SizedRun> found)
     {
         foreach (SizedRun run in found)
         {
-            // A run may span a whole segment. Split it, assuming that its entries have equal size.
+            // A run may span a whole segment, so split the run into chunks, assuming entries of equal size.
             ulong entries = (ulong)Math.Max(1, Step / Math.Max(1, run.MeanBytes));
             for (ulong last = run.First.Value - 1; last < run.Last.Value; )
             {
@@ -36,21 +36,21 @@ internal sealed class LogLengths
     /// <param name="bytes">Their total size.</param>
     internal void Add(LogIndex last, long bytes)
     {
-        (LogIndex end, long total) = _pieces.Count > 0 ? _pieces[^1] : default;
+        (LogIndex end, long total) = _chunks.Count > 0 ? _chunks[^1] : default;
         if (last <= end)
         {
             return;
         }
 
-        if (_pieces.Count > 0 && _begun + bytes <= Step)
+        if (_chunks.Count > 0 && _lastChunkBytes + bytes <= Step)
         {
-            _begun += bytes;
-            _pieces[^1] = (last, total + bytes);
+            _lastChunkBytes += bytes;
+            _chunks[^1] = (last, total + bytes);
         }
         else
         {
-            _begun = bytes;
-            _pieces.Add((last, total + bytes));
+            _lastChunkBytes = bytes;
+            _chunks.Add((last, total + bytes));
         }
     }
 
@@ -60,24 +60,24 @@ internal sealed class LogLengths
     /// </summary>
     internal LogIndex Back(LogIndex end, long bytes)
     {
-        int at = _pieces.FindLastIndex(piece => piece.Last <= end);
+        int at = _chunks.FindLastIndex(chunk => chunk.Last <= end);
         if (at < 0)
         {
             return LogIndex.Zero;
         }
 
-        long least = _pieces[at].Total - bytes;
-        return least <= 0 ? LogIndex.Zero : _pieces.Find(piece => piece.Total >= least).Last;
+        long least = _chunks[at].Total - bytes;
+        return least <= 0 ? LogIndex.Zero : _chunks.Find(chunk => chunk.Total >= least).Last;
     }
 
     /// <summary>Discards the totals for entries before <paramref name="start"/>.</summary>
     internal void Forget(LogIndex start)
     {
-        // Keep the preceding chunk, because its end marks the start of the next.
-        int gone = _pieces.FindLastIndex(piece => piece.Last <= start);
-        if (gone > 0)
+        // Keep the preceding chunk, whose end marks the start of the next.
+        int obsolete = _chunks.FindLastIndex(chunk => chunk.Last <= start);
+        if (obsolete > 0)
         {
-            _pieces.RemoveRange(0, gone);
+            _chunks.RemoveRange(0, obsolete);
         }
     }
 }

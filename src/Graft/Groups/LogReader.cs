@@ -3,7 +3,7 @@ using Graft.Storage;
 
 namespace Graft;
 
-/// <summary>Reads a group's log outside its turns, because the disk may be slow.</summary>
+/// <summary>Reads a group's log outside the group's turns, because the disk may be slow.</summary>
 internal sealed class LogReader(GroupServices services, GroupId group, GroupInbox inbox)
 {
     /// <summary>Starts reading old entries. The result arrives as an input of the group.</summary>
@@ -25,10 +25,15 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
     /// <param name="skipped">The entry to be skipped.</param>
     /// <param name="first">The first index to search.</param>
     /// <param name="last">The last index to search. The search may stop earlier.</param>
-    /// <param name="told">
+    /// <param name="onSearched">
     /// Called in the group's turn with the last index searched and whether the command was found.
     /// </param>
-    internal void FindSkip(LogIndex skipped, LogIndex first, LogIndex last, Action<LogIndex, bool, Instant> told) =>
+    internal void FindSkip(
+        LogIndex skipped,
+        LogIndex first,
+        LogIndex last,
+        Action<LogIndex, bool, Instant> onSearched
+    ) =>
         services.Lane.PostRead(() =>
         {
             var buffer = new EntryBuffer();
@@ -36,7 +41,7 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
             bool isRead = outcome == LogReadOutcome.Read;
             LogIndex through = isRead && buffer.Entries.Count > 0 ? buffer.Entries[^1].Id.Index : last;
             bool isFound = isRead && buffer.Entries.Any(entry => LogReplay.SkippedBy(entry) == skipped);
-            inbox.Post(now => told(through, isFound, now));
+            inbox.Post(now => onSearched(through, isFound, now));
         });
 
     /// <summary>Reads entries for display, up to the requested range or as many as fit.</summary>
@@ -75,7 +80,7 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
         return done.Task;
     }
 
-    // The buffer belongs to this read alone, so the result may reference its bytes.
+    // The buffer belongs to this read alone, so the result may reference the bytes without copying.
     private static LogLine Describe(StoredEntry entry) =>
         entry.Kind == EntryKind.Command
         && !entry.IsHeaderOnly

@@ -5,7 +5,7 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Validates a membership change and predicts its result. The actual change runs the same checks, so a plan that is not
+/// Validates a membership change and predicts the result. The actual change runs the same checks, so a plan that is not
 /// refused can be executed.
 /// </summary>
 /// <param name="view">The current members, as the leader sees them.</param>
@@ -26,12 +26,12 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
         if (refusal == MembershipRefusal.None)
         {
             bool isChanged = next.IsJoint;
-            refusal = WhyNotAddresses();
-            refusal = refusal == MembershipRefusal.None && isChanged ? WhyNotQuorum(next) : refusal;
+            refusal = CheckAddresses();
+            refusal = refusal == MembershipRefusal.None && isChanged ? CheckQuorum(next) : refusal;
             if (refusal == MembershipRefusal.None && isChanged && !VotesAfter(next, view.Leader))
             {
                 successor = BestSuccessor(next);
-                refusal = WhyNotHandover(successor);
+                refusal = CheckLeadershipTransfer(successor);
             }
 
             Warn(after, isChanged);
@@ -47,7 +47,8 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             Why =
                 refusal == MembershipRefusal.None
                     ? ""
-                    : $"The change \"{request.Change}\" of {view.Membership} was refused: {Explain(refusal, next)}.",
+                    : $"The membership change \"{request.Change}\" (current members: "
+                        + $"{view.Membership}) was refused: {Explain(refusal, next)}.",
             Warnings = refusal == MembershipRefusal.None ? [.. _warnings] : [],
         };
     }
@@ -66,7 +67,7 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
 
     private static bool VotesAfter(Membership next, NodeId node) => next.Find(node) is { Role: MemberRole.Voter };
 
-    private MembershipRefusal WhyNotAddresses()
+    private MembershipRefusal CheckAddresses()
     {
         foreach ((NodeId node, NodeAddress _) in request.Addresses)
         {
@@ -76,7 +77,7 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             }
         }
 
-        if (FirstWithoutAddress() is not { } lost)
+        if (FirstWithoutAddress() is not { } unaddressed)
         {
             return MembershipRefusal.None;
         }
@@ -86,7 +87,8 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             _warnings.Add(
                 new PlanWarning(
                     PlanWarningKind.NoAddress,
-                    $"Nobody has said where {lost} is; until it says so itself, nothing reaches it."
+                    $"The address of {unaddressed} is unknown, so the node is unreachable until it "
+                        + "announces its address."
                 )
             );
             return MembershipRefusal.None;
@@ -122,11 +124,11 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
         return null;
     }
 
-    private MembershipRefusal WhyNotQuorum(Membership next)
+    private MembershipRefusal CheckQuorum(Membership next)
     {
         MajorityQuorum quorum = next.Quorum.Incoming;
-        int answering = CountReachable(next);
-        if (answering >= quorum.Size)
+        int reachable = CountReachable(next);
+        if (reachable >= quorum.Size)
         {
             return MembershipRefusal.None;
         }
@@ -136,7 +138,7 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             _warnings.Add(
                 new PlanWarning(
                     PlanWarningKind.QuorumUnreachable,
-                    $"{DescribeReachable(next)}. The change is made by force and may never be done."
+                    $"{DescribeReachable(next)}. The change is forced and may never complete."
                 )
             );
             return MembershipRefusal.None;
@@ -145,14 +147,14 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
         return MembershipRefusal.QuorumUnreachable;
     }
 
-    private MembershipRefusal WhyNotHandover(NodeId? successor)
+    private MembershipRefusal CheckLeadershipTransfer(NodeId? successor)
     {
         if (successor is { } next)
         {
             _warnings.Add(
                 new PlanWarning(
                     PlanWarningKind.LeaderLeaves,
-                    $"{view.Leader} leads, and hands leadership to {next} first."
+                    $"{view.Leader} is the leader and will transfer leadership to {next} first."
                 )
             );
             return MembershipRefusal.None;
@@ -163,7 +165,7 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             _warnings.Add(
                 new PlanWarning(
                     PlanWarningKind.LeaderLeaves,
-                    $"{view.Leader} leads, and goes by force although nobody can follow it now."
+                    $"{view.Leader} is the leader, and no other voter can take over now. The change is forced anyway."
                 )
             );
             return MembershipRefusal.None;
@@ -208,14 +210,17 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
         {
             Add(
                 PlanWarningKind.ToleratesNothing,
-                quorum.Voters == 1 ? "The only voter may not fail." : $"None of the {quorum.Voters} voters may fail."
+                quorum.Voters == 1
+                    ? "A single voter cannot tolerate any failure."
+                    : $"{quorum.Voters} voters cannot tolerate any failure."
             );
         }
         else if (changesVoters && quorum.Voters % 2 == 0)
         {
             Add(
                 PlanWarningKind.EvenVoters,
-                $"{quorum.Voters} voters can lose {quorum.Tolerance}, no more than {quorum.Voters - 1} can."
+                $"With {quorum.Voters} voters, the fault tolerance is {quorum.Tolerance}, the same as with "
+                    + $"{quorum.Voters - 1}."
             );
         }
 
@@ -227,17 +232,18 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             }
 
             string silent =
-                $"{member.Node} hasn't answered for {member.SilentFor.TotalSeconds.ToString("0.0", System.Globalization.CultureInfo.InvariantCulture)} s";
+                $"{member.Node} has not responded for "
+                + $"{member.SilentFor.TotalSeconds.ToString("0.0", System.Globalization.CultureInfo.InvariantCulture)} s";
             if (!after.Contains(member.Node))
             {
                 Add(
                     PlanWarningKind.RemovedUnreachable,
-                    $"{silent}; it can't be told that it is removed, and finds out when it comes back."
+                    $"{silent}, and will learn of its removal only after reconnecting."
                 );
             }
             else if (after.IsVoter(member.Node))
             {
-                Add(PlanWarningKind.VoterUnreachable, $"{silent} and stays a voter.");
+                Add(PlanWarningKind.VoterUnreachable, $"{silent} and remains a voter.");
             }
         }
 
@@ -248,7 +254,10 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             && _warnings.Any(static warning => warning.Kind == PlanWarningKind.VoterUnreachable)
         )
         {
-            Add(PlanWarningKind.NoVoterToSpare, $"{DescribeReachable(after)}: none of them may fail.");
+            Add(
+                PlanWarningKind.NoVoterToSpare,
+                $"{DescribeReachable(after)}: one more failure would cause quorum loss."
+            );
         }
     }
 
@@ -260,49 +269,59 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             ", ",
             next.IncomingVoters.ToArray().Where(voter => view.Find(voter) is not { IsReachable: true })
         );
-        return $"{CountReachable(next)} of {next.IncomingVoters.Length} voters answer ({silent} don't), and {next.Quorum.Incoming.Size} are needed";
+        return $"{CountReachable(next)} of {next.IncomingVoters.Length} voters can be reached (unreachable: "
+            + $"{silent}), and a quorum requires {next.Quorum.Incoming.Size}";
     }
 
     private string Explain(MembershipRefusal refusal, Membership next) =>
         refusal switch
         {
-            MembershipRefusal.ChangeInProgress => $"the change at index {view.Index} isn't done yet; wait for it",
-            MembershipRefusal.NoOwnTermCommit =>
-                "the leader is new and has committed nothing yet; ask again in a moment",
+            MembershipRefusal.ChangeInProgress =>
+                $"the change at index {view.Index} is still in progress; wait for it to complete",
+            MembershipRefusal.NoOwnTermCommit => "the new leader has not committed an entry yet; retry shortly",
             MembershipRefusal.IndexMismatch =>
-                $"the configuration is the one of index {view.Index} by now, not that of index {request.Expected}; look at it and decide anew",
-            MembershipRefusal.TransferInProgress => "leadership is being handed over; ask the next leader",
-            MembershipRefusal.Overloaded => "too many entries are uncommitted; ask again in a moment",
-            MembershipRefusal.NothingToChange => "it changes nothing",
+                $"the current configuration has index {view.Index}, but index {request.Expected} was expected; "
+                    + "review the current members and retry",
+            MembershipRefusal.TransferInProgress => "a leadership transfer is in progress; retry on the new leader",
+            MembershipRefusal.Overloaded => "too many entries are uncommitted; retry shortly",
+            MembershipRefusal.NothingToChange => "it would not change anything",
             MembershipRefusal.EditedTwice =>
-                $"it speaks of {Culprit(edit => request.Change.Edits.Count(other => other.Node == edit.Node) > 1)} twice; one line says what becomes of a node",
+                $"{FindNodeName(edit => request.Change.Edits.Count(other => other.Node == edit.Node) > 1)} is "
+                    + "listed more than once; each node must appear only once in a change",
             MembershipRefusal.AlreadyMember =>
-                $"{Culprit(edit => IsAdded(edit.Node) && view.Membership.Contains(edit.Node))} is a member already; promote or demote it instead",
+                $"{FindNodeName(edit => IsAdded(edit.Node) && view.Membership.Contains(edit.Node))} is already a "
+                    + "member; promote or demote it instead",
             MembershipRefusal.NotMember => $"{NonMemberName()} is no member",
             MembershipRefusal.NotLearner =>
-                $"{Culprit(edit => edit.Verb == MembershipVerb.Promote && view.Membership.IsVoter(edit.Node))} votes already; only a learner can be promoted",
+                $"{FindNodeName(edit => edit.Verb == MembershipVerb.Promote && view.Membership.IsVoter(edit.Node))} "
+                    + "is already a voter; only a learner can be promoted",
             MembershipRefusal.NotVoter =>
-                $"{Culprit(edit => edit.Verb == MembershipVerb.Demote && !view.Membership.IsVoter(edit.Node))} doesn't vote; only a voter can be demoted",
+                $"{FindNodeName(edit => edit.Verb == MembershipVerb.Demote && !view.Membership.IsVoter(edit.Node))} "
+                    + "is not a voter; only a voter can be demoted",
             MembershipRefusal.NotCaughtUp =>
-                $"{DescribeSlow()}, and a quorum with it in might not be able to commit; wait until it has caught up",
-            MembershipRefusal.NoVoterLeft => "no voter that stores payloads would be left; add another one first",
-            MembershipRefusal.TooManyWitnesses => "witnesses alone would make a quorum, and a commit might be stored "
-                + "nowhere; add voters that store payloads, or first remove a witness that is lost",
-            MembershipRefusal.TooManyMembers => $"there would be more than {Membership.MembersMax} members",
+                $"{DescribeSlow()}, and a quorum that includes it might be unable to commit; "
+                    + "wait until it has caught up",
+            MembershipRefusal.NoVoterLeft => "no voter that stores data would remain; add another voter first",
+            MembershipRefusal.TooManyWitnesses =>
+                "witnesses alone would form a quorum, so a committed write might not be stored on any node; "
+                    + "add voters that store data, or remove a lost witness first",
+            MembershipRefusal.TooManyMembers => $"a group must not have more than {Membership.MembersMax} members",
             MembershipRefusal.NoAddress =>
-                $"nobody has said where {FirstWithoutAddress()} is; give its address with the change, or start it so that it joins by itself",
-            MembershipRefusal.QuorumUnreachable =>
-                $"{DescribeReachable(next)}, so it might never be done; bring them back first, or use force",
+                $"the address of {FirstWithoutAddress()} is unknown; specify the address with the change, or start "
+                    + "the node so that it joins automatically",
+            MembershipRefusal.QuorumUnreachable => $"{DescribeReachable(next)}, so the change might never complete; "
+                + "bring the unreachable voters back first, or force the change",
             MembershipRefusal.HandoverFailed when FindHaltedVoter(next) is { } halted =>
-                $"{view.Leader} leads and would lose its vote, and no remaining voter can take over: the state machine of "
-                    + $"{halted} has halted; repair that node first, or use force",
+                $"{view.Leader} is the leader and would no longer be a voter, and no remaining voter can take over: "
+                    + $"the state machine of {halted} has halted; repair that node first, or force the change",
             MembershipRefusal.HandoverFailed =>
-                $"{view.Leader} leads and would lose its vote, and no voter that stays has answered lately and could lead; bring one back first, or use force",
+                $"{view.Leader} is the leader and would no longer be a voter, and no remaining voter is reachable "
+                    + "and able to take over; bring one back first, or force the change",
             _ => $"the log of {view.Leader} has failed",
         };
 
-    private string Culprit(Func<MembershipEdit, bool> isIt) =>
-        request.Change.Edits.Where(isIt).Select(static edit => edit.Node.ToString()).FirstOrDefault() ?? "a node";
+    private string FindNodeName(Func<MembershipEdit, bool> predicate) =>
+        request.Change.Edits.Where(predicate).Select(static edit => edit.Node.ToString()).FirstOrDefault() ?? "a node";
 
     private string NonMemberName()
     {
@@ -315,7 +334,7 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             .Where(node => !view.Membership.Contains(node) && !IsAdded(node))
             .Select(static node => node.ToString())
             .FirstOrDefault()
-            ?? "a node that it speaks of";
+            ?? "a node listed in the change";
     }
 
     private string DescribeSlow()

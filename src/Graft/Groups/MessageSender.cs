@@ -31,8 +31,8 @@ internal sealed class MessageSender(
         }
         else if (_loading.Contains(message.To))
         {
-            // Queue this after the pending read for that follower. If sent first, it would be rejected because of the
-            // gap.
+            // Queue the message after the pending read for that follower. Otherwise the follower would receive entries
+            // out of order and reject them.
             _waiting.Add(message);
         }
         else
@@ -83,8 +83,8 @@ internal sealed class MessageSender(
         }
     }
 
-    // The log's suffix may have been replaced during the read, so send only the entries that match the message (bug
-    // museum, group D).
+    // The log's suffix may have been replaced during the read, so send only the entries that match the message (known
+    // bugs of group D; see docs/internals/museum.md).
     private void SendWith(in Message order, ReadOnlySpan<StoredEntry> entries, Instant now)
     {
         int count = 0;
@@ -102,9 +102,9 @@ internal sealed class MessageSender(
             count++;
         }
 
-        bool isWhole = count > 0 && entries[count - 1].Id.Index == order.Last;
+        bool isComplete = count > 0 && entries[count - 1].Id.Index == order.Last;
         bool isSendable =
-            count > 0 && core.Role == Role.Leader && order.Term == core.Term && (isWhole || order.HostClips);
+            count > 0 && core.Role == Role.Leader && order.Term == core.Term && (isComplete || order.HostClips);
         if (isSendable)
         {
             LogIndex last = entries[count - 1].Id.Index;
@@ -139,7 +139,7 @@ internal sealed class MessageSender(
     {
         if (load.Outcome == LogReadOutcome.Damaged)
         {
-            // The log was corrupted while the node was running. This read doesn't show what else is lost.
+            // The log was corrupted while the node was running, and the corruption may extend beyond this read.
             services.Failure.ReportDamage(group, load.First, load.Last);
             return default;
         }

@@ -3,9 +3,9 @@ using System.Buffers;
 namespace Graft;
 
 /// <summary>
-/// A pooled buffer shared by several entries. It is returned to the pool when the last of them is released.
+/// A pooled buffer shared by several entries, and returned to the pool when the last of them is released.
 /// </summary>
-/// <remarks>Used only by the actor that owns the entries, so it needs no synchronization.</remarks>
+/// <remarks>Needs no synchronization, because only the actor that owns the entries uses the block.</remarks>
 internal sealed class PayloadBlock : IEntryOwner
 {
     private static readonly byte[] Empty = [];

@@ -4,12 +4,13 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Handles a committed entry that the state machine cannot apply, because it repeatedly crashes the process or throws
-/// (docs/internals/node.md, M12 to M15).
+/// Handles a committed entry that cannot be applied, because the entry repeatedly crashes the process or makes the
+/// state machine throw (docs/internals/node.md, M12 to M15).
 /// </summary>
 /// <remarks>
 /// An entry that has crashed several consecutive processes is held back from the state machine. If the state machine
-/// threw, the state is rebuilt to identify the entry. In both cases all nodes may skip the entry once the log says so.
+/// threw, the state is rebuilt to identify the entry. In both cases all nodes may skip the entry once the log contains
+/// a skip command.
 /// </remarks>
 internal sealed class PoisonEntry
 {
@@ -24,16 +25,17 @@ internal sealed class PoisonEntry
     private readonly GroupInbox _inbox;
     private readonly IGroupControl _group;
 
-    // The entry that is held back. Zero if there is none, or if the state is past it.
+    // The entry that is held back. Zero if there is none, or if the state is past that entry.
     private EntryId _heldBack;
 
-    // The range of entries in which the state machine threw. Zeros if it hasn't thrown, or if no entry was the cause.
+    // The range of entries in which the state machine threw. Zeros if there was no exception, or if no entry was the
+    // cause.
     private (LogIndex First, LogIndex Last) _thrownAt;
 
     // The entry that the current rebuild skips.
-    private LogIndex _passedOver;
+    private LogIndex _skippedInRebuild;
 
-    // An entry that is delayed until _waitsUntil, although it is not proven to cause the crashes.
+    // An entry that is suspected, but not proven, to cause the crashes. Applying is delayed until _waitsUntil.
     private EntryId _suspect;
     private readonly Instant _waitsUntil;
     private bool _isSuspectReported;
@@ -48,7 +50,7 @@ internal sealed class PoisonEntry
     // The other nodes' applied indexes, queried when this node was asked to skip an entry. Null if they haven't been
     // queried.
     private IReadOnlyList<(NodeId Node, LogIndex Applied)>? _others;
-    private bool _isAskingOthers;
+    private bool _isQueryingOthers;
 
     internal PoisonEntry(
         GroupServices services,
@@ -61,21 +63,28 @@ internal sealed class PoisonEntry
         PublishedView view,
         GroupInbox inbox,
         IGroupControl group,
-        ApplyCrashMarker note
+        ApplyCrashMarker crashMarker
     )
     {
         (_services, _id, _core, _apply, _applier) = (services, id, core, apply, applier);
-        (_reader, _snapshots, _view, _inbox, _group, _heldBack) = (reader, snapshots, view, inbox, group, note.Held);
-        if (note.Suspected != EntryId.Zero)
+        (_reader, _snapshots, _view, _inbox, _group, _heldBack) = (
+            reader,
+            snapshots,
+            view,
+            inbox,
+            group,
+            crashMarker.Held
+        );
+        if (crashMarker.Suspected != EntryId.Zero)
         {
-            (_suspect, _waitsUntil) = (note.Suspected, services.Clock.Now + note.Trial);
+            (_suspect, _waitsUntil) = (crashMarker.Suspected, services.Clock.Now + crashMarker.Trial);
         }
     }
 
     /// <summary>The entries that this group's state has skipped.</summary>
     internal SkippedEntrySet Skipped { get; } = new();
 
-    /// <summary>The entry at which this group is stuck, or zero if it is not known.</summary>
+    /// <summary>The entry at which this group is stuck, or zero if no such entry is known.</summary>
     internal LogIndex StoppedAt =>
         _apply.IsHolding ? _heldBack.Index
         : _thrownAt.First == _thrownAt.Last ? _thrownAt.First
@@ -85,7 +94,7 @@ internal sealed class PoisonEntry
     /// Whether committed entries are delayed because the first of them may crash the process. A leader in this state
     /// would block all callers.
     /// </summary>
-    internal bool IsOnTrial => _isSuspectReported && _suspect != EntryId.Zero;
+    internal bool IsDelayingSuspect => _isSuspectReported && _suspect != EntryId.Zero;
 
     /// <summary>The last entry that may be submitted to the state machine.</summary>
     internal LogIndex LastAppliable =>
@@ -97,8 +106,8 @@ internal sealed class PoisonEntry
     internal Instant NextDeadline => _suspect == EntryId.Zero ? Instant.Never : _waitsUntil;
 
     /// <summary>
-    /// Halts before the held-back entry once all earlier entries are applied, and resumes when the log or a new state
-    /// allows it.
+    /// Halts before the held-back entry once all earlier entries are applied, and resumes after a skip command or a
+    /// restore of a newer state.
     /// </summary>
     internal void Consider(Instant now)
     {
@@ -127,8 +136,8 @@ internal sealed class PoisonEntry
 
         if (_apply.Submitted >= _heldBack.Index || !_core.Log.Contains(_heldBack))
         {
-            // A snapshot or the on-disk state already includes the entry, or it was never committed and has been
-            // replaced.
+            // Either a snapshot or the on-disk state already includes the entry, or the entry was replaced before being
+            // committed.
             _heldBack = EntryId.Zero;
             return;
         }
@@ -154,8 +163,8 @@ internal sealed class PoisonEntry
         {
             _isSuspectReported = true;
             ReportNotice(
-                $"The last processes ended while {_id} applied entry {_suspect}. "
-                    + "This one runs without it for a moment: if it ends meanwhile, the entry isn't the cause."
+                $"The previous processes exited while {_id} was applying entry {_suspect}. This process briefly "
+                    + "delays that entry as a test: if the process exits anyway, the entry is not the cause."
             );
         }
     }
@@ -167,14 +176,13 @@ internal sealed class PoisonEntry
             new ApplyHaltedException(
                 _id,
                 _heldBack.Index,
-                $"Each time that it was applied the process ended, {ApplyCrashMarker.CrashesMax} times in succession, "
-                    + "so it isn't tried again. "
-                    + "Votes go on, and so do local reads and backups, of the state before it. "
-                    + $"'graft log show {_heldBack.Index}' says what it is. Another version of the program or the state "
-                    + "machine tries again; "
-                    + $"so does this one, if the file '{ApplyCrashMarker.PathOf(_id)}' in its data directory is deleted "
-                    + $"while it's stopped. If none can apply it, 'graft log skip {_heldBack.Index}' has all nodes go "
-                    + "on without it. More: 'graft help crash-loop'."
+                $"Each time that it was applied the process ended ({ApplyCrashMarker.CrashesMax} times in a row), "
+                    + "so the entry will not be retried. The node still votes, and serves local reads and backups "
+                    + $"from the state before the entry. Run 'graft log show {_heldBack.Index}' to inspect the "
+                    + "entry. To retry the entry, start a different version of the application or state machine, "
+                    + $"or stop the node and delete the file '{ApplyCrashMarker.PathOf(_id)}' in its data "
+                    + $"directory. If no version can apply the entry, run 'graft log skip {_heldBack.Index}' to "
+                    + "skip it on all nodes. See 'graft help crash-loop'."
             ),
             now,
             isHolding: true
@@ -206,33 +214,33 @@ internal sealed class PoisonEntry
         if (_apply.IsHolding && snapshot.Index >= _heldBack.Index)
         {
             Resume(
-                $"{_id} has the state of another node as of entry {snapshot}, which is past entry {_heldBack}: it "
-                    + "goes on."
+                $"{_id} has resumed applying the log, after restoring another node's state as of entry {snapshot}, "
+                    + $"which covers entry {_heldBack}."
             );
         }
     }
 
-    private void Resume(string why)
+    private void Resume(string notice)
     {
         _apply.Resume();
         _view.SetHalted(null);
-        (_heldBack, _decision, _thrownAt, _passedOver) = (EntryId.Zero, EntryId.Zero, default, LogIndex.Zero);
-        ReportNotice(why);
+        (_heldBack, _decision, _thrownAt, _skippedInRebuild) = (EntryId.Zero, EntryId.Zero, default, LogIndex.Zero);
+        ReportNotice(notice);
     }
 
     private void ReportNotice(string text) => _services.Failure.ReportNotice(_id, text);
 
     /// <summary>
-    /// Returns whether the other nodes' progress is known, and queries them if it isn't. This matters because a node
-    /// that has applied the entry would lose its effect.
+    /// Returns whether the other nodes' applied indexes are known, and starts a query if not. The indexes matter
+    /// because skipping would undo the entry on any node that has already applied it.
     /// </summary>
     internal bool IsReadyToSkip()
     {
-        if (!_apply.IsHolding && _others is null && !_isAskingOthers)
+        if (!_apply.IsHolding && _others is null && !_isQueryingOthers)
         {
-            _isAskingOthers = true;
-            _services.Peers.QueryApplied(_id, ListOthersWithState(), told =>
-                _inbox.Post(_ => (_isAskingOthers, _others) = (false, told))
+            _isQueryingOthers = true;
+            _services.Peers.QueryApplied(_id, ListOthersWithState(), responses =>
+                _inbox.Post(_ => (_isQueryingOthers, _others) = (false, responses))
             );
         }
 
@@ -244,33 +252,35 @@ internal sealed class PoisonEntry
     /// </summary>
     internal void ForgetOthers() => _others = null;
 
-    /// <summary>Returns the reason that a skip command must not be appended, or null if it may be.</summary>
+    /// <summary>
+    /// Returns the reason that a skip command must not be appended, or null if the command is allowed.
+    /// </summary>
     /// <remarks>
-    /// A leader proposes a skip only if it has itself halted at that entry. That guarantees at least one node that
-    /// hasn't applied the entry, from which all others can fetch the state.
+    /// Only a leader that has itself halted at an entry proposes to skip that entry. This guarantees at least one node
+    /// that hasn't applied the entry, from which all others can fetch the state.
     /// </remarks>
-    internal string? WhyNotSkip(ReadOnlySpan<byte> command) =>
-        !SkipCommand.TryRead(command, out LogIndex entry) ? "Which entry is to be passed over? Its index was expected."
+    internal string? ValidateSkip(ReadOnlySpan<byte> command) =>
+        !SkipCommand.TryRead(command, out LogIndex entry)
+            ? "The skip command must specify the index of the entry to skip."
         : Skipped.Contains(entry) ? null
         : StoppedAt == LogIndex.Zero
-            ? $"The leader of {_id} holds at no entry. A node that does takes the state of one that is past it, and "
-                + "may need a moment for that."
-        : entry != StoppedAt ? $"The leader of {_id} holds at entry {StoppedAt}, and not at {entry}."
-        : !_apply.IsHolding && WhyNotPassOver(entry) is { } whyNot ? whyNot
+            ? $"The leader of {_id} is not halted at any entry. A node that is halted will fetch the state of a "
+                + "node that is past the entry, which may take a moment."
+        : entry != StoppedAt ? $"The leader of {_id} is halted at entry {StoppedAt}, not at entry {entry}."
+        : !_apply.IsHolding && CheckNotAppliedElsewhere(entry) is { } reason ? reason
         : _apply.IsRestoring || _snapshots.Expected is not null
-            ? $"The leader of {_id} is taking the state of a node that is past entry {entry}: nothing has to be "
-                + "passed over."
+            ? $"The leader of {_id} is restoring the state of a node that is past entry {entry}, so the entry "
+                + "does not need to be skipped."
         : null;
 
-    private string? WhyNotPassOver(LogIndex entry)
+    private string? CheckNotAppliedElsewhere(LogIndex entry)
     {
         foreach ((NodeId node, LogIndex applied) in _others ?? [])
         {
             if (applied >= entry)
             {
-                return $"{node} has carried out entry {entry}, so nothing has to be passed over. "
-                    + $"Update the program of the nodes that have stopped there to that of {node}, and start them "
-                    + "again.";
+                return $"{node} has applied entry {entry}, so the entry does not need to be skipped. Update the "
+                    + $"application on the halted nodes to the version that {node} runs, and restart them.";
             }
         }
 
@@ -281,11 +291,11 @@ internal sealed class PoisonEntry
     internal void Decide(EntryId decision) => _decision = decision;
 
     /// <summary>
-    /// Whether a state is too old to resume from because it predates the skip command. Such a state may include the
-    /// skipped entry.
+    /// Whether a state predates the skip command. Such a state may include the skipped entry, and cannot be used to
+    /// resume.
     /// </summary>
-    internal bool IsBeforeDecision(LogIndex place) =>
-        _apply.IsHolding && _decision != EntryId.Zero && _core.Log.Contains(_decision) && place < _decision.Index;
+    internal bool IsBeforeDecision(LogIndex index) =>
+        _apply.IsHolding && _decision != EntryId.Zero && _core.Log.Contains(_decision) && index < _decision.Index;
 
     // Entries committed after the failing one are not applied, so we must search them for the skip command ourselves.
     private void SearchDecision()
@@ -316,14 +326,14 @@ internal sealed class PoisonEntry
             // A snapshot that is still being fetched may include the entry.
             _snapshots.ExpectNone();
             _applier.Submit(new SkipRequest(_heldBack.Index));
-            Resume($"The log of {_id} says to pass over entry {_heldBack}: it goes on without it.");
+            Resume($"{_id} has resumed applying the log without entry {_heldBack}, which the log marks as skipped.");
             return;
         }
 
-        _passedOver = entry;
+        _skippedInRebuild = entry;
         if (_apply.TryRebuild(entry, skip: entry, alone: LogIndex.Zero))
         {
-            ReportNotice($"The log of {_id} says to pass over entry {entry}: the state is made anew, without it.");
+            ReportNotice($"Rebuilding the state of {_id} without entry {entry}, which the log marks as skipped.");
         }
         else
         {
@@ -335,11 +345,11 @@ internal sealed class PoisonEntry
     /// Handles an exception from the state machine. If several entries may be the cause, rebuilds the state and applies
     /// them one at a time.
     /// </summary>
-    internal void OnThrown(ApplyHaltedException why, Instant now)
+    internal void OnThrown(ApplyHaltedException exception, Instant now)
     {
         bool wasRebuilding = _apply.EndRebuilding();
-        _thrownAt = why.LastSuspect == LogIndex.Zero ? default : (why.FirstSuspect, why.LastSuspect);
-        _searched = why.LastSuspect;
+        _thrownAt = exception.LastSuspect == LogIndex.Zero ? default : (exception.FirstSuspect, exception.LastSuspect);
+        _searched = exception.LastSuspect;
         if (
             _thrownAt.First < _thrownAt.Last
             && !_apply.TryRebuild(_thrownAt.Last, skip: LogIndex.Zero, alone: _thrownAt.First)
@@ -348,11 +358,11 @@ internal sealed class PoisonEntry
             // The next start identifies the failing entry.
             WriteCrashMarker(_thrownAt.Last, isHeld: false);
         }
-        else if (wasRebuilding && _thrownAt.Last == LogIndex.Zero && _passedOver != LogIndex.Zero)
+        else if (wasRebuilding && _thrownAt.Last == LogIndex.Zero && _skippedInRebuild != LogIndex.Zero)
         {
             // After throwing, the state machine could restore neither a snapshot nor the initial state. A new instance
             // can, so request a restart.
-            RequestRestart(_passedOver, now);
+            RequestRestart(_skippedInRebuild, now);
         }
     }
 
@@ -367,8 +377,8 @@ internal sealed class PoisonEntry
             new ApplyHaltedException(
                 _id,
                 entry,
-                "The log says to pass this entry over, and this state machine can't begin anew by itself. Start "
-                    + "this node again: it goes on without the entry."
+                "The log marks this entry as skipped, but this state machine cannot be reset while the node is "
+                    + "running. Restart this node to continue without the entry."
             ),
             now
         );
@@ -389,13 +399,13 @@ internal sealed class PoisonEntry
             return;
         }
 
-        bool isWithout = _passedOver == _apply.RebuildsThrough;
+        bool hasSkipped = _skippedInRebuild == _apply.RebuildsThrough;
         Resume(
-            isWithout
-                ? $"{_id} goes on without entry {_passedOver}."
-                : $"The state of {_id} was made anew, and no entry has failed this time: it goes on."
+            hasSkipped
+                ? $"{_id} has resumed applying the log without entry {_skippedInRebuild}."
+                : $"{_id} has resumed applying the log: the state was rebuilt, and no entry failed this time."
         );
-        if (isWithout)
+        if (hasSkipped)
         {
             // Take a snapshot. Otherwise the next start would hit the entry again and repeat the whole procedure.
             _snapshots.Begin();

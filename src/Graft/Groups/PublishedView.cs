@@ -2,19 +2,19 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>The state of a group that is published to other threads. Only the group's turn modifies it.</summary>
+/// <summary>The state of a group that is published to other threads. Modified only in the group's turn.</summary>
 internal sealed class PublishedView(GroupView first)
 {
     private GroupView _view = first;
     private ulong _epoch = first.Membership.Epoch.Value;
     private ulong _readable;
 
-    /// <summary>The group's state as of its last turn.</summary>
+    /// <summary>The group's state as of the last turn.</summary>
     internal GroupView Now => Volatile.Read(ref _view);
 
     /// <summary>
-    /// The latest epoch of any configuration that the group has had on this node. It is retained even if another log
-    /// replaces that configuration.
+    /// The latest epoch of any configuration that the group has had on this node. The epoch is retained even if another
+    /// log replaces that configuration.
     /// </summary>
     internal Epoch Epoch => new(Volatile.Read(ref _epoch));
 
@@ -25,16 +25,16 @@ internal sealed class PublishedView(GroupView first)
     internal LogIndex Readable => new(Volatile.Read(ref _readable));
 
     /// <summary>
-    /// Publishes immediately that the state machine has halted, before waiting callers are failed. Null publishes that
-    /// it has resumed.
+    /// Publishes immediately that the state machine has halted, before waiting callers are failed. Pass null when
+    /// applying has resumed.
     /// </summary>
-    internal void SetHalted(ApplyHaltedException? why) =>
+    internal void SetHalted(ApplyHaltedException? reason) =>
         Volatile.Write(
             ref _view,
             _view with
             {
-                Halted = why,
-                Interruptions = _view.Interruptions + (why is null ? 0 : 1),
+                Halted = reason,
+                Interruptions = _view.Interruptions + (reason is null ? 0 : 1),
             }
         );
 
@@ -71,7 +71,7 @@ internal sealed class PublishedView(GroupView first)
     }
 
     /// <summary>Records the epoch of the published view.</summary>
-    /// <returns>Whether it is later than every previous epoch.</returns>
+    /// <returns>Whether the epoch is later than every previous epoch.</returns>
     internal bool HasEpochRisen()
     {
         if (_view.Membership.Epoch.Value <= _epoch)

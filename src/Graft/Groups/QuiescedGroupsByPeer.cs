@@ -3,16 +3,16 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>The quiesced groups that rely on one peer.</summary>
-/// <param name="life">The peer's incarnation, if known.</param>
-internal sealed class QuiescedGroupsByPeer(Incarnation life)
+/// <param name="incarnation">The peer's incarnation, if known.</param>
+internal sealed class QuiescedGroupsByPeer(Incarnation incarnation)
 {
     /// <summary>Groups that can stay quiesced only while this peer is alive.</summary>
     internal HashSet<GroupQuiescence> Present { get; } = [];
 
-    /// <summary>Groups that quiesced while this peer was absent, and must contact it when it returns.</summary>
+    /// <summary>Groups that quiesced while this peer was absent, and must wake when the peer returns.</summary>
     internal HashSet<GroupQuiescence> Absent { get; } = [];
 
-    internal Incarnation PeerIncarnation { get; set; } = life;
+    internal Incarnation PeerIncarnation { get; set; } = incarnation;
 
     /// <summary>The peer's incarnation as last seen on our outgoing connection, if there was one.</summary>
     internal Incarnation Reached { get; set; }

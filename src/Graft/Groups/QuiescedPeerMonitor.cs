@@ -4,10 +4,10 @@ namespace Graft;
 
 /// <summary>Monitors the peers that quiesced groups rely on, for all groups of a node at once.</summary>
 /// <remarks>
-/// A quiesced group has no timer or heartbeats of its own. Instead, this monitor checks each peer once per ping
-/// interval to see whether it is alive, has been silent for an election timeout, has restarted with a new incarnation,
-/// or has come back after an absence. Each of the last three wakes every group that relies on the peer. While no group
-/// is quiesced, the monitor has no timer either.
+/// A quiesced group has no timer and sends no heartbeats. Instead, this monitor checks once per ping interval whether
+/// each peer is alive, has been silent for an election timeout, has restarted with a new incarnation, or has come back
+/// after an absence. Each of the last three wakes every group that relies on the peer. While no group is quiesced, the
+/// monitor has no timer either.
 /// </remarks>
 internal sealed class QuiescedPeerMonitor : Actor, IDeadline
 {
@@ -17,8 +17,8 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
     /// </remarks>
     internal const double Beat = 0.375;
 
-    // A leader must know that it may be replaced before that happens. So its groups wake slightly earlier than its
-    // followers', and time the remainder themselves.
+    // A leader must notice that it may be replaced before a follower starts an election. So groups that this node leads
+    // wake slightly earlier than the followers do, and use their own timers for the rest of the timeout.
     private const double LeaderTimeoutRatio = 0.9;
 
     private readonly NodeClock _clock;
@@ -44,11 +44,11 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
     /// <summary>Registers that a group relies on a peer, until the group calls <see cref="Leave"/>.</summary>
     /// <param name="group">The group. A repeated call replaces the earlier registration.</param>
     /// <param name="peer">The peer.</param>
-    /// <param name="isGone">
-    /// Whether the peer was absent when the group quiesced, so that only its return matters.
+    /// <param name="isAbsent">
+    /// Whether the peer was absent when the group quiesced, so that only the peer's return matters.
     /// </param>
-    /// <param name="patience">How long the peer may be silent.</param>
-    internal void Enter(GroupQuiescence group, NodeId peer, bool isGone, TimeSpan patience)
+    /// <param name="timeout">How long the peer may be silent.</param>
+    internal void Enter(GroupQuiescence group, NodeId peer, bool isAbsent, TimeSpan timeout)
     {
         Instant now = _clock.Now;
         lock (_gate)
@@ -60,11 +60,11 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
             }
 
             watched.Remove(group);
-            (isGone ? watched.Absent : watched.Present).Add(group);
-            watched.Timeout = patience;
+            (isAbsent ? watched.Absent : watched.Present).Add(group);
+            watched.Timeout = timeout;
         }
 
-        _deadlines.Set(this, now + (patience * Beat));
+        _deadlines.Set(this, now + (timeout * Beat));
     }
 
     /// <summary>Unregisters a group's reliance on a peer.</summary>
@@ -111,32 +111,32 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
 
     private void Poll(NodeId peer, QuiescedGroupsByPeer watched, Instant now)
     {
-        Incarnation life = _peers.IncarnationOf(peer);
+        Incarnation incarnation = _peers.IncarnationOf(peer);
         Instant heardAt = _peers.HeardAt(peer);
         bool isHeard = now - heardAt < watched.Timeout;
-        bool isAnew = life != Incarnation.Unknown && life != watched.PeerIncarnation;
-        if (isAnew || !isHeard)
+        bool hasRestarted = incarnation != Incarnation.Unknown && incarnation != watched.PeerIncarnation;
+        if (hasRestarted || !isHeard)
         {
             Wake(watched.Present);
         }
         else if (now - _peers.HasHeardUsAt(peer) >= watched.Timeout * LeaderTimeoutRatio)
         {
-            // We hear from the peer, but it may not hear from us and may soon start an election.
+            // We hear from the peer, but the peer may not hear from us and may soon start an election.
             _woken.AddRange(watched.Present.Where(static group => group.IsLeader));
             watched.Present.RemoveWhere(static group => group.IsLeader);
         }
 
         // A node with nothing to send opens no connections and is never heard from: for example a learner, or a node
-        // that lost its log and so doesn't campaign. Detect its return on our outgoing connection.
+        // that doesn't campaign after losing its log. Detect the return of such a node on our outgoing connection.
         Incarnation reached = ReachedIncarnationOf(peer);
         bool isReached = reached != Incarnation.Unknown && reached != watched.Reached && !Planted.ReturnUnseenAtRest;
         watched.Reached = isReached ? reached : watched.Reached;
-        if (isAnew || isHeard || isReached)
+        if (hasRestarted || isHeard || isReached)
         {
             Wake(watched.Absent);
         }
 
-        watched.PeerIncarnation = life != Incarnation.Unknown ? life : watched.PeerIncarnation;
+        watched.PeerIncarnation = incarnation != Incarnation.Unknown ? incarnation : watched.PeerIncarnation;
     }
 
     private Instant NextPoll(NodeId peer, QuiescedGroupsByPeer watched, Instant now)

@@ -3,7 +3,7 @@ using Graft.Storage;
 
 namespace Graft;
 
-/// <summary>A message from another node, with the entries that came with it.</summary>
+/// <summary>A message from another node, with any attached entries.</summary>
 internal abstract class ReceivedMessage : IEntryOwner
 {
     internal Message Message { get; set; }

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Manages the index gap that a node adds after its log before it first becomes leader following a recovery from a lost
-/// quorum (docs/internals/recovery.md).
+/// Manages the index gap (<see cref="IndexGap"/>) that a node adds at the end of the log after a recovery from a lost
+/// quorum, before becoming leader for the first time (docs/internals/recovery.md).
 /// </summary>
 internal sealed class RecoveryGap(GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply)
 {
@@ -52,7 +52,7 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
     /// Whether an on-disk state is ahead of a recovered log, because entries were committed and applied but not yet
     /// fsynced to the log.
     /// </summary>
-    /// <remarks>Such a state is kept, and no entry from the log is applied on top of it.</remarks>
+    /// <remarks>Such a state is kept, and the recovered log's entries are not reapplied.</remarks>
     internal static bool IsAheadOfLog(RaftCore core, EntryId applied) =>
         core.AwaitsGap
         && applied != EntryId.Zero
@@ -60,7 +60,7 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         && !core.Log.Contains(applied);
 
     /// <summary>
-    /// Whether the gap's snapshot can be taken now. If it never can, the log continues without a gap.
+    /// Whether the gap's snapshot can be taken now. If applying has halted, the log continues without a gap.
     /// </summary>
     internal bool IsDue(Instant now)
     {
@@ -90,8 +90,8 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         _end = snapshot.Last;
         core.CrossGap(snapshot, now);
         ReportNotice(
-            $"{settings.Group} was recovered from a lost quorum. Its log goes on at index {snapshot.Last.Index}, so "
-                + "that no index of a lost entry is given out again."
+            $"{settings.Group} was recovered from a lost quorum. The log continues at index {snapshot.Last.Index}, "
+                + "so that the indexes of lost entries are never reused."
         );
     }
 
@@ -102,18 +102,18 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
     {
         RetryAt = services.Clock.Now + RetryPause;
         ReportNotice(
-            $"{settings.Group} was recovered from a lost quorum, and has no leader before a snapshot of its state "
-                + "is written. "
-                + $"That failed, and is tried again every {RetryPause.TotalSeconds:0} s. {failure.Message}"
+            $"{settings.Group} was recovered from a lost quorum, and cannot elect a leader until a snapshot of its "
+                + $"state is written. Writing the snapshot failed, and is retried every {RetryPause.TotalSeconds:0} "
+                + $"s. {failure.Message}"
         );
     }
 
-    internal void ContinueWithout(string why, Instant now)
+    internal void ContinueWithout(string reason, Instant now)
     {
         core.GoOnWithoutGap(now);
         ReportNotice(
-            $"{settings.Group} was recovered from a lost quorum, and its log goes on without a gap: "
-                + $"indexes of lost entries, and sessions that are named by them, are given out again. {why}"
+            $"{settings.Group} was recovered from a lost quorum, but the log continues without an index gap, so the "
+                + $"indexes of lost entries, and the session IDs based on them, will be reused. {reason}"
         );
     }
 

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// The clock by which sessions expire. It advances only while there is a leader, continuing from the value in the last
-/// log entry.
+/// The clock by which sessions expire. The clock advances only while there is a leader, continuing from the value in
+/// the last log entry.
 /// </summary>
 internal sealed class SessionClock(NodeClock clock)
 {
@@ -26,10 +26,11 @@ internal sealed class SessionClock(NodeClock clock)
 
     internal void BeginLeading(Instant now) => (_leadingSince, _atElection) = (now, _applied);
 
-    /// <summary>Returns the session time that a leader stamps on its entries.</summary>
+    /// <summary>Returns the session time that a leader writes into new entries.</summary>
     internal long NowLeading(Instant now)
     {
-        // A leader elected before it had replayed its log rebases on the log's session clock once that is known.
+        // A leader may be elected before replaying the log. Once the applied state shows a later session time, continue
+        // from that time.
         long since = (now - _leadingSince).Ticks;
         _atElection = Math.Max(_atElection, _applied - since);
         return _atElection + since;

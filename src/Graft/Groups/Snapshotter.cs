@@ -4,7 +4,8 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Takes a group's snapshots and writes them outside its turns. Also installs snapshots fetched from other nodes.
+/// Takes a group's snapshots and writes them outside the group's turns. Also installs snapshots fetched from other
+/// nodes.
 /// </summary>
 internal sealed class Snapshotter
 {
@@ -14,9 +15,9 @@ internal sealed class Snapshotter
     // Without a pause, a disk that keeps corrupting data would cause snapshots to be rewritten endlessly.
     private static readonly TimeSpan RetakePause = TimeSpan.FromMinutes(1);
 
-    // With a thousand groups in one log, no group has much data, but together their names crowd the segments. If a
-    // snapshot doesn't help because the log is still needed, these constants bound how much is written for further
-    // snapshots.
+    // With a thousand groups in one log, no group has much data, but together they make the list of older segments at
+    // the start of each segment too long, which triggers early snapshots. If a snapshot doesn't help because the log is
+    // still needed, these constants bound how much is written for further snapshots.
     private const long CrowdedLogBytes = 4096;
     private const long CrowdedRatio = 16;
 
@@ -100,8 +101,8 @@ internal sealed class Snapshotter
                 }
                 else
                 {
-                    // If the snapshot can't start yet (the state is being opened or restored, or the commit index isn't known
-                    // again), it starts afterwards.
+                    // A snapshot that can't start yet is deferred: the state may be being opened or restored, or the
+                    // commit index may still be unknown after a restart.
                     _waiters.Add((_apply.Applied, done));
                     Begin();
                 }
@@ -112,8 +113,8 @@ internal sealed class Snapshotter
     internal void Consider()
     {
         // Wait until the log is a multiple of the state's size, so that snapshots stay a fraction of total writes. But
-        // snapshot earlier if the log is too long: small segments can reference only so many other segments, and later
-        // writes would have no space to reference the next one.
+        // snapshot earlier if the log spans too many segments: each segment lists the older segments that are still
+        // needed, and a small segment would run out of space for that list.
         long bytes = _apply.BytesSinceSnapshot;
         long crowded = Math.Min(_services.Log.SegmentBytes, Math.Max(CrowdedLogBytes, NewestBytes / CrowdedRatio));
         if (
@@ -163,7 +164,8 @@ internal sealed class Snapshotter
     }
 
     /// <summary>
-    /// Replaces the newest snapshot after it turned out to be unreadable. Otherwise it would be offered forever.
+    /// Replaces the newest snapshot after a read error. Otherwise followers would be offered the unreadable snapshot
+    /// forever.
     /// </summary>
     internal void Retake(Instant now)
     {
@@ -249,7 +251,7 @@ internal sealed class Snapshotter
                     await captured.Image.WriteAsync(content, writing.Token);
                 }
 
-                // An image that ignores its token may get here after another process has taken over the directory.
+                // If the state image ignores cancellation, another process may have taken over the directory by now.
                 writing.Token.ThrowIfCancellationRequested();
 
                 // Report before pruning: the new snapshot is valid regardless of what happens to the older ones.
@@ -283,24 +285,24 @@ internal sealed class Snapshotter
     }
 
     /// <summary>
-    /// Cancels the snapshot being written, and abandons it after a timeout. Call after the group has stopped.
+    /// Cancels the snapshot being written, and stops waiting for the write after a timeout. Call after the group has
+    /// stopped.
     /// </summary>
     internal async Task EndAsync()
     {
         Cancel();
-        if (!await _services.Clock.EndsWithinAsync(_written, StopLimit))
+        if (!await _services.Clock.CompletesWithinAsync(_written, StopLimit))
         {
-            // The image ignores its token. Its file is never renamed into place, because the token is checked again
-            // first.
+            // The state image ignores cancellation. The snapshot file is never renamed into place, because WriteAsync
+            // checks the token again before the rename.
             ReportNotice(
-                $"The snapshot that is being written hasn't come to an end in {StopLimit.TotalSeconds:0} s, and is "
-                    + "left behind."
+                $"The snapshot being written did not finish within {StopLimit.TotalSeconds:0} s and was abandoned."
             );
         }
     }
 
-    // A separate method, because in an async method the analyzers demand CancelAsync, which leaves the scheduling
-    // context.
+    // A separate method, because in an async method the analyzers require CancelAsync, which runs the callbacks outside
+    // the node's scheduling context.
     private void Cancel()
     {
         lock (_gate)
@@ -322,13 +324,13 @@ internal sealed class Snapshotter
         }
         catch (DiskException failure)
         {
-            ReportNotice($"Older snapshots couldn't be looked through, and stay. {failure.Message}");
+            ReportNotice($"Failed to prune older snapshots, so they remain on disk. {failure.Message}");
         }
     }
 
     private void ReportNotice(string text) => _services.Failure.ReportNotice(_settings.Group, text);
 
-    // The snapshot is durable, so the log may be compacted up to it.
+    // The snapshot is durable, so the log may be compacted up to the snapshot's last entry.
     private void OnWritten(Snapshot snapshot, Instant now)
     {
         (NewestBytes, Newest) = (snapshot.Bytes, snapshot.Last);
@@ -372,17 +374,17 @@ internal sealed class Snapshotter
     }
 
     /// <summary>Fails all callers that are waiting for a snapshot.</summary>
-    internal void RefuseAll(Exception why)
+    internal void RefuseAll(Exception exception)
     {
         foreach ((LogIndex _, TaskCompletionSource<EntryId> waiter) in _waiters)
         {
-            waiter.TrySetException(why);
+            waiter.TrySetException(exception);
         }
 
         _waiters.Clear();
     }
 
-    /// <summary>Brings the state in line after the core has replaced the log with a snapshot.</summary>
+    /// <summary>Updates the state machine after the core has replaced the log with a snapshot.</summary>
     internal void Install(Snapshot installed)
     {
         (NewestBytes, Newest) = (installed.Bytes, installed.Last);

@@ -51,7 +51,9 @@ internal sealed class StateComparison(
         }
     }
 
-    /// <summary>Computes a digest outside the group's turns, and publishes it to all nodes through the log.</summary>
+    /// <summary>
+    /// Computes a digest outside the group's turns, and publishes the result to all nodes through the log.
+    /// </summary>
     internal void Compute(LogIndex entry, IStateDigest digest)
     {
         if (_computing is not null)
@@ -84,7 +86,7 @@ internal sealed class StateComparison(
         {
             services.Failure.ReportNotice(
                 settings.Group,
-                $"The digest of the state after entry {entry} couldn't be computed. {failure.Message}"
+                $"Failed to compute the digest of the state after entry {entry}. {failure.Message}"
             );
         }
 
@@ -138,13 +140,14 @@ internal sealed class StateComparison(
         verdict switch
         {
             DigestVerdict.OursIsWrong =>
-                $"{core.Id} is in the minority. It applies and answers nothing until it has a snapshot of one of the "
-                    + "others. "
-                    + "Don't rely on what it answered since the last comparison that agreed.",
+                $"{core.Id} is in the minority, so it stops applying entries and serving reads until it has fetched "
+                    + "a snapshot from another node. Don't rely on results that it returned since the last "
+                    + "successful comparison.",
             DigestVerdict.AnothersIsWrong =>
-                "Whoever differs from the majority stops, and takes the state of one of the others.",
-            _ => "No majority of voters has the same, so nobody can tell which is right, and all go on. Stop writing, "
-                + "and find out from the data.",
+                "Each node that differs from the majority stops applying entries and fetches the state "
+                    + "from another node.",
+            _ => "No majority of voters has the same state, so the correct state cannot be determined and all nodes "
+                + "keep running. Stop writing, and compare the data on the nodes.",
         };
 
     /// <summary>Discards the reports after the state has been replaced, because they no longer apply.</summary>

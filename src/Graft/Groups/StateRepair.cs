@@ -9,7 +9,7 @@ namespace Graft;
 /// local snapshots may be served to other nodes.
 /// </summary>
 /// <remarks>
-/// The log is correct; only the state derived from it is not. So the node keeps voting and accepting entries, and the
+/// The log is correct; only the derived state is wrong. So the node keeps voting and accepting entries, and the Raft
 /// core is not involved. The snapshot ends after everything applied here, so the state machine moves forward, as with
 /// any other snapshot.
 /// </remarks>
@@ -34,7 +34,7 @@ internal sealed class StateRepair
     // The last entry that a diverged state may include. Also set before replacement starts: for a divergence found
     // before the last restart, or while another snapshot is being restored.
     private LogIndex? _wrongUpTo;
-    private string? _whyWrong;
+    private string? _divergenceReason;
 
     internal StateRepair(
         GroupServices services,
@@ -48,12 +48,12 @@ internal sealed class StateRepair
         PublishedView view,
         GroupInbox inbox,
         IGroupControl group,
-        DivergenceMarker note
+        DivergenceMarker marker
     )
     {
         (_services, _id, _core, _apply, _applier, _snapshots) = (services, id, core, apply, applier, snapshots);
-        (_poison, _writes, _view, _inbox, _group, _marker) = (poison, writes, view, inbox, group, note);
-        _wrongUpTo = note.Read();
+        (_poison, _writes, _view, _inbox, _group, _marker) = (poison, writes, view, inbox, group, marker);
+        _wrongUpTo = marker.Read();
     }
 
     /// <summary>The index at which the state was last replaced. Digests of earlier states no longer apply.</summary>
@@ -67,7 +67,7 @@ internal sealed class StateRepair
 
     /// <summary>Prepares to install a snapshot that another node holds.</summary>
     /// <returns>
-    /// The snapshot, with its configuration taken from the local log. Null if the log hasn't reached the snapshot, or
+    /// The snapshot, with the configuration taken from the local log. Null if the log hasn't reached the snapshot, or
     /// if the state no longer needs replacing.
     /// </returns>
     internal Task<Snapshot?> ExpectStateAsync(SnapshotPlace place) =>
@@ -90,8 +90,8 @@ internal sealed class StateRepair
         );
 
     /// <summary>
-    /// Returns the newest snapshot if it ends after the given entry. Otherwise starts a new one, and the caller must
-    /// retry.
+    /// Returns the newest snapshot if it ends after the given entry. Otherwise starts taking a new snapshot, and the
+    /// caller must retry.
     /// </summary>
     /// <exception cref="RejectedException">This node has no such snapshot and cannot take one.</exception>
     internal Task<SnapshotPlace> RenewSnapshotAsync(LogIndex beyond) =>
@@ -113,7 +113,7 @@ internal sealed class StateRepair
                     done.SetException(
                         new RejectedException(
                             RejectReason.ApplyHalted,
-                            $"{_core.Id} has no state of {_id} to give. Ask another."
+                            $"{_core.Id} cannot provide a snapshot of {_id}. Try another node."
                         )
                     );
                     return;
@@ -126,15 +126,15 @@ internal sealed class StateRepair
                 }
                 else if (_apply.Applied == _apply.Committed)
                 {
-                    // The group is idle, but the snapshot needs a later entry. Append a keep-alive for a nonexistent session as
-                    // a no-op.
+                    // The group is idle, but the snapshot needs a later entry. Append a keep-alive for a nonexistent
+                    // session as a no-op.
                     _writes.Submit(WriteForm.KeepAlive, [], default);
                 }
             }
         );
 
     /// <summary>
-    /// Returns the requested snapshot if it can be served, otherwise the newest one, or zeros if there is none.
+    /// Returns the requested snapshot if still available, otherwise the newest snapshot, or zeros if there is none.
     /// </summary>
     internal Task<SnapshotPlace> FindSnapshotAsync(SnapshotPlace wanted) =>
         _inbox.InvokeAsync<SnapshotPlace>(
@@ -162,14 +162,14 @@ internal sealed class StateRepair
             _services.Snapshots.Open(_id, last).Dispose();
             return true;
         }
-        catch (Exception absent) when (absent is SnapshotException or DiskException)
+        catch (Exception exception) when (exception is SnapshotException or DiskException)
         {
             return false;
         }
     }
 
     /// <summary>
-    /// Starts replacing a state whose divergence was detected earlier, when it couldn't be replaced yet.
+    /// Starts a deferred replacement of the state, if a divergence was detected while no replacement was possible.
     /// </summary>
     internal void Consider()
     {
@@ -188,7 +188,7 @@ internal sealed class StateRepair
         {
             _apply.SkipThrough(wrongUpTo);
             string earlier = $"The state of {_id} was found to be wrong before this node was started. ";
-            Replace(others, _whyWrong ?? $"{earlier}It takes the state of another node.");
+            Replace(others, _divergenceReason ?? $"{earlier}This node will fetch the state from another node.");
         }
         else
         {
@@ -198,21 +198,21 @@ internal sealed class StateRepair
     }
 
     /// <summary>Replaces the state with that of one of the given nodes.</summary>
-    internal void Replace(IReadOnlyList<NodeId> right, string why)
+    internal void Replace(IReadOnlyList<NodeId> sources, string reason)
     {
         _isDiverged = true;
         LogIndex wrongUpTo = _apply.Submitted;
         _wrongUpTo = wrongUpTo;
         _services.Lane.Post(() => _marker.Write(wrongUpTo));
-        _apply.Suspend(why);
-        _group.FetchState(right, wrongUpTo);
+        _apply.Suspend(reason);
+        _group.FetchState(sources, wrongUpTo);
     }
 
     private void DeleteMarker()
     {
         if (_wrongUpTo is not null)
         {
-            (_wrongUpTo, _whyWrong) = (null, null);
+            (_wrongUpTo, _divergenceReason) = (null, null);
             _services.Lane.Post(_marker.Delete);
         }
     }
@@ -220,7 +220,7 @@ internal sealed class StateRepair
     /// <summary>
     /// Called when a snapshot has been restored, including one that the leader had this node install meanwhile.
     /// </summary>
-    /// <returns>Whether it replaced a diverged state.</returns>
+    /// <returns>Whether the snapshot replaced a diverged state.</returns>
     internal bool OnRestored(EntryId snapshot)
     {
         _snapshots.ExpectNone();
@@ -241,7 +241,7 @@ internal sealed class StateRepair
         _view.SetHalted(null);
         _services.Failure.ReportNotice(
             _id,
-            $"The state of {_id} was wrong, and is that of another node now, as of entry {snapshot}."
+            $"The diverged state of {_id} was replaced with another node's state, as of entry {snapshot}."
         );
         return true;
     }
@@ -259,17 +259,17 @@ internal sealed class StateRepair
         }
         else if (_apply.Halted is null && !_apply.IsRestoring && _poison.CanBeginBefore(entry))
         {
-            string why =
-                $"The log says to pass it over, and {_core.Id} had applied it by then: "
-                + "its state is made anew, without it.";
-            _applier.Halt(new ApplyHaltedException(_id, entry, why) { FirstSuspect = entry, LastSuspect = entry });
+            string reason =
+                $"The log marks that entry as skipped, but {_core.Id} had already applied it. "
+                + "The state will be rebuilt without the entry.";
+            _applier.Halt(new ApplyHaltedException(_id, entry, reason) { FirstSuspect = entry, LastSuspect = entry });
         }
         else if (!_isDiverged && (_applier.IsOnDisk || (_apply.Halted is null && !_apply.IsRestoring)))
         {
             _wrongUpTo = LogIndex.Max(_wrongUpTo ?? LogIndex.Zero, _apply.Applied);
-            _whyWrong =
-                $"The log says to pass over entry {entry}, and {_core.Id} had applied it by then. It takes "
-                + "the state of a node that hasn't.";
+            _divergenceReason =
+                $"The log marks entry {entry} as skipped, but {_core.Id} had already applied it. "
+                + "This node will fetch the state from a node that did not apply the entry.";
         }
     }
 }

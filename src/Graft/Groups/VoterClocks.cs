@@ -5,7 +5,7 @@ namespace Graft;
 /// <summary>Compares the wall clocks of a group's voters with this node's own.</summary>
 internal sealed class VoterClocks(GroupServices services, GroupSettings settings, RaftCore core)
 {
-    // The offset between this node's wall clock and its monotonic clock when all known clocks last agreed.
+    // The offset between this node's wall clock and monotonic clock when all known clocks last agreed.
     private long? _agreed;
 
     /// <summary>Returns the known clocks as offsets ahead of this node's clock. The local clock comes first.</summary>

@@ -49,12 +49,12 @@ internal sealed class WriteIntake
     /// <summary>
     /// Whether writes have arrived since the last turn began, and nothing else will trigger the next turn.
     /// </summary>
-    internal bool WantsTurn => !_window.BringsTurn && _inbox.HasWrites;
+    internal bool WantsTurn => !_window.IsCommitExpectedSoon && _inbox.HasWrites;
 
     /// <summary>Accepts a command for the log.</summary>
     /// <remarks>
-    /// The group takes ownership of the command's bytes. It may still write them to the log after a cancellation, so
-    /// they must not be modified even then.
+    /// The group takes ownership of the command's bytes. They may still be written to the log after a cancellation, so
+    /// the caller must not modify them even then.
     /// </remarks>
     /// <exception cref="RejectedException">The command could not be queued, and had no effect.</exception>
     internal ValueTask<WriteResult> WriteAsync(
@@ -69,8 +69,8 @@ internal sealed class WriteIntake
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
-                $"The command has {command.Length} bytes; {_settings.Group} takes up to "
-                    + $"{_settings.CommandBytesMax}. Split it."
+                $"The command is {command.Length} bytes, but the limit for {_settings.Group} is "
+                    + $"{_settings.CommandBytesMax} bytes. Split it into smaller commands."
             );
         }
 
@@ -87,7 +87,7 @@ internal sealed class WriteIntake
             Interlocked.Add(ref _queuedBytes, -(command.Length + 1));
             ReportOverload();
             throw new OverloadedException(
-                $"{_settings.QueuedBytesMax} bytes of commands wait in {_settings.Group} already.",
+                $"The write queue of {_settings.Group} is full (limit: {_settings.QueuedBytesMax} bytes).",
                 RetryAfter
             );
         }
@@ -100,13 +100,13 @@ internal sealed class WriteIntake
         _meters.Begin(write);
         ValueTask<WriteResult> task = write.Task;
         write.ListenTo(cancellation);
-        if (_window.BringsTurn)
+        if (_window.IsCommitExpectedSoon)
         {
             Enter(write);
         }
         else
         {
-            // No turn is due and the caller's thread would only wait, so run the group's turn on it.
+            // No turn is due and the caller's thread would only wait, so run the group's turn on this thread.
             using (InlineWork.Gather())
             {
                 Enter(write);
@@ -116,7 +116,7 @@ internal sealed class WriteIntake
         return task;
     }
 
-    /// <summary>Submits an internal write without waiting for its result.</summary>
+    /// <summary>Submits an internal write without waiting for the result.</summary>
     internal void Submit(WriteForm form, byte[] command, WriteOptions options) =>
         _services.Scheduler.Start(() => _ = SubmitAsync(form, command, options));
 
@@ -132,7 +132,9 @@ internal sealed class WriteIntake
         }
     }
 
-    /// <summary>Validates a command created by another process, if this node is the one that will propose it.</summary>
+    /// <summary>
+    /// Validates a command created by another process, if this node is the leader and will propose the command.
+    /// </summary>
     /// <returns>The bytes to propose.</returns>
     /// <exception cref="RejectedException">The state machine cannot read the command.</exception>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) =>
@@ -140,9 +142,11 @@ internal sealed class WriteIntake
             ? known.Admit(command)
             : command;
 
-    /// <summary>Validates a command that arrived before this node became leader, just before it is proposed.</summary>
+    /// <summary>
+    /// Validates a command that arrived before this node became leader. Called just before proposing the command.
+    /// </summary>
     /// <returns>The rejection, or null if the command may be appended.</returns>
-    internal RejectedException? WhyNotAdmit(PendingWrite write)
+    internal RejectedException? ValidateBeforeProposal(PendingWrite write)
     {
         if (!write.NeedsValidation)
         {
@@ -156,9 +160,9 @@ internal sealed class WriteIntake
             (write.Command, write.NeedsValidation) = (admitted, false);
             return null;
         }
-        catch (RejectedException unknown)
+        catch (RejectedException rejection)
         {
-            return unknown;
+            return rejection;
         }
 #pragma warning disable CA1031 // The gate may be application code, and must not fail the group's turn.
         catch (Exception failure)
@@ -166,7 +170,7 @@ internal sealed class WriteIntake
         {
             return new RejectedException(
                 RejectReason.Malformed,
-                $"The state machine couldn't look at the command. {failure.Message}"
+                $"The state machine failed to validate the command. {failure.Message}"
             );
         }
     }
@@ -189,10 +193,11 @@ internal sealed class WriteIntake
             return;
         }
 
-        // While a batch is in flight, its commit triggers the next turn. With the barrier, either we see that the batch
-        // has finished, or the turn that finishes it (which clears the flag first) sees this write.
+        // While a batch is in flight, committing that batch triggers the next turn. With the barrier, either we see
+        // that the batch has finished, or the turn that finishes the batch (which clears the flag first) sees this
+        // write.
         Interlocked.MemoryBarrier();
-        if (!_window.BringsTurn)
+        if (!_window.IsCommitExpectedSoon)
         {
             _inbox.Schedule();
         }
@@ -202,27 +207,28 @@ internal sealed class WriteIntake
     internal void BeginDraining() => Volatile.Write(ref _isDraining, true);
 
     /// <summary>Fails a write that never reached the log.</summary>
-    internal void Refuse(PendingWrite write, Exception why)
+    internal void Refuse(PendingWrite write, Exception exception)
     {
-        Fail(write, why);
+        Fail(write, exception);
         Drop(write);
     }
 
     /// <summary>
     /// Fails a write. A rejection becomes an unknown outcome if an earlier attempt may have succeeded.
     /// </summary>
-    internal static void Fail(PendingWrite write, Exception why)
+    internal static void Fail(PendingWrite write, Exception exception)
     {
-        // This attempt's result is not conclusive if another node may have received an earlier attempt. A fence is
-        // conclusive, because it applies to the sequence number and so to all attempts.
-        bool isOfAttempt = why is SessionExpiredException or RejectedException { Reason: not RejectReason.Fenced };
+        // This attempt's result is not conclusive if another node may have received an earlier attempt. Only a fence is
+        // conclusive, because a fence applies to the sequence number and so to all attempts.
+        bool isOfAttempt =
+            exception is SessionExpiredException or RejectedException { Reason: not RejectReason.Fenced };
         write.TryFail(
             write.IsInDoubt && isOfAttempt && !Planted.DoubtForgotten
                 ? new UnknownOutcomeException(
-                    $"{why.Message} Whether an earlier attempt was committed, nobody said.",
+                    $"{exception.Message} An earlier attempt may have been committed, so the outcome is unknown.",
                     write.Id
                 )
-                : why
+                : exception
         );
     }
 

@@ -106,7 +106,8 @@ internal sealed class WriteProposer
     }
 
     /// <summary>
-    /// Routes every queued write: appends it to the log, forwards it to the leader, or holds it until there is one.
+    /// Routes every queued write. Each is appended to the log, forwarded to the leader, or held until there is a
+    /// leader.
     /// </summary>
     internal void Propose(Instant now)
     {
@@ -159,9 +160,9 @@ internal sealed class WriteProposer
             {
                 _intake.Drop(write);
             }
-            else if ((_intake.WhyNotAdmit(write) ?? WhyNotPropose(write)) is { } whyNot)
+            else if ((_intake.ValidateBeforeProposal(write) ?? ValidateProposal(write)) is { } rejection)
             {
-                _intake.Refuse(write, whyNot);
+                _intake.Refuse(write, rejection);
             }
             else
             {
@@ -179,8 +180,8 @@ internal sealed class WriteProposer
         if (Appended.Bytes > 0 && Appended.Bytes + bytes > _settings.QueuedBytesMax)
         {
             RefuseProposed(
-                $"{Appended.Bytes} bytes of commands to {Group} are in the log and not applied yet: the state "
-                    + "machine or the other nodes are slower than the writes."
+                $"{Group} has {Appended.Bytes} bytes of commands in the log that are not applied yet. "
+                    + $"The state machine or the other nodes cannot keep up with the writes."
             );
             _intake.ReportOverload();
             return;
@@ -198,25 +199,25 @@ internal sealed class WriteProposer
         }
     }
 
-    private RejectedException? WhyNotPropose(PendingWrite write) =>
-        write.Form == WriteForm.SkipEntry && _poison.WhyNotSkip(write.Command.Span) is { } whyNot
-            ? new RejectedException(RejectReason.SkipRefused, whyNot)
+    private RejectedException? ValidateProposal(PendingWrite write) =>
+        write.Form == WriteForm.SkipEntry && _poison.ValidateSkip(write.Command.Span) is { } reason
+            ? new RejectedException(RejectReason.SkipRefused, reason)
         : write.Form == WriteForm.CreateGroup && !_members.ArePresent(write.Command)
             ? new RejectedException(
                 RejectReason.MembersRefused,
-                $"The members of {Group} have changed since they were listed for the new group. Ask again."
+                $"The members of {Group} changed after they were listed for the new group. Retry the request."
             )
-        : !HasRoomFor(write)
+        : !HasDiskSpaceFor(write)
             ? new RejectedException(
                 RejectReason.DiskFull,
-                $"The disk of {_core.Id}, which leads {Group}, is full. Reads go on, and so does what makes room, such "
-                    + "as a deletion; free space, and all writes do."
+                $"The disk of {_core.Id}, the leader of {Group}, is full. Reads still work, as do commands that "
+                    + "free space, such as deletions. Free disk space to resume all writes."
             )
         : null;
 
-    // On a full disk, still allow commands that free space, and the session entries that they need. The log reserves
-    // space for them as long as it hasn't refused a write.
-    private bool HasRoomFor(PendingWrite write) =>
+    // On a full disk, still allow commands that free space, and the session entries that they need. The log's space
+    // reserve covers them until the log itself rejects a write.
+    private bool HasDiskSpaceFor(PendingWrite write) =>
         !_log.LacksSpace
         && write.Form switch
         {
@@ -275,12 +276,12 @@ internal sealed class WriteProposer
         return payload;
     }
 
-    // The core refused the proposal, so none of it is in the log.
+    // The core rejected the proposal, so none of the writes are in the log.
     private void OnRefused(ProposalRefusal refusal)
     {
         if (refusal is not (ProposalRefusal.NotLeader or ProposalRefusal.TransferInProgress))
         {
-            RefuseProposed($"{Group} holds as many uncommitted entries as it may.");
+            RefuseProposed($"{Group} has reached its limit of uncommitted entries.");
             return;
         }
 
@@ -299,18 +300,17 @@ internal sealed class WriteProposer
         _proposed.Clear();
     }
 
-    private void RefuseProposed(string why)
+    private void RefuseProposed(string message)
     {
         foreach (PendingWrite write in _proposed)
         {
-            _intake.Refuse(write, new OverloadedException(why, WriteIntake.RetryAfter));
+            _intake.Refuse(write, new OverloadedException(message, WriteIntake.RetryAfter));
         }
 
         _proposed.Clear();
     }
 
-    // A leader that is stuck at an entry proposes only skip commands, because it couldn't produce results for anything
-    // else.
+    // A leader that is stuck at an entry cannot produce results for later commands, so only skip commands are proposed.
     private void ProposeSkips(Instant now)
     {
         if (_poison.StoppedAt == LogIndex.Zero || _core.Role != Role.Leader)
@@ -362,7 +362,7 @@ internal sealed class WriteProposer
                 write,
                 new RejectedException(
                     RejectReason.NotLeader,
-                    $"{_core.Id} takes no commands to {Group} as its leader now.",
+                    $"{_core.Id} is not currently accepting commands as the leader of {Group}.",
                     _core.Leader
                 )
             );
@@ -373,7 +373,7 @@ internal sealed class WriteProposer
                 write,
                 new RejectedException(
                     RejectReason.NotLeader,
-                    $"{leader} leads {Group}; the command was to go nowhere else.",
+                    $"{leader} leads {Group}, and the command must not be forwarded.",
                     leader
                 )
             );
@@ -396,8 +396,8 @@ internal sealed class WriteProposer
         }
     }
 
-    // A leader is now known. It may be this node, if its state machine halted before the election; the writes then fail
-    // with that error.
+    // A leader is now known. The leader may be this node, if the state machine halted before the election; the writes
+    // then fail with that error.
     private void ForwardHeld()
     {
         if (_held.Count == 0 || _core.Leader is null)
@@ -447,11 +447,11 @@ internal sealed class WriteProposer
                 _core.Leader is null
                     ? new RejectedException(
                         RejectReason.NoLeader,
-                        $"Nobody was known to lead {Group} in time. {_outage.Explain(now)}"
+                        $"Timed out waiting for a leader of {Group}. {_outage.Explain(now)}"
                     )
                     : new RejectedException(
                         RejectReason.TimedOut,
-                        $"The leader of {Group} took no commands in time.",
+                        $"Timed out waiting for the leader of {Group} to accept the command.",
                         _core.Leader
                     )
             );
@@ -459,11 +459,11 @@ internal sealed class WriteProposer
         });
 
     /// <summary>Rejects the writes that are waiting for a leader.</summary>
-    internal void RefuseHeld(Func<PendingWrite, Exception> why)
+    internal void RefuseHeld(Func<PendingWrite, Exception> createError)
     {
         foreach (PendingWrite write in _held)
         {
-            _intake.Refuse(write, why(write));
+            _intake.Refuse(write, createError(write));
         }
 
         _held.Clear();

@@ -14,12 +14,12 @@ internal sealed class WriteResolver(
     GroupInbox inbox
 )
 {
-    /// <summary>Determines the outcome of a write by its sequence number or by its log position.</summary>
+    /// <summary>Determines the outcome of a write by sequence number or by log position.</summary>
     /// <remarks>
-    /// A sequence number is fenced: if the write wasn't applied before the fence, it never will be. A position is
-    /// decided once a leader of a later term has committed an entry of its own. An entry missing from that leader's log
-    /// can no longer be committed, because a node that still has it cannot win an election against that commit (thesis
-    /// §3.6.3).
+    /// A sequence number is fenced: a write that wasn't applied before the fence entry will never be applied. A log
+    /// position is decided once a leader of a later term has committed an entry from that term. An entry missing from
+    /// that leader's log can no longer be committed, because a node that still has the entry cannot win an election
+    /// against that commit (thesis §3.6.3).
     /// </remarks>
     internal async ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout)
     {
@@ -30,28 +30,28 @@ internal sealed class WriteResolver(
         }
         catch (GraftException other) when (!IsVerdict(other, write))
         {
-            // Replace the message, which describes the failed lookup. A reader who saw "never carried out" in it would
-            // apply that to the write.
+            // Replace the message, which describes the failed lookup. If the message said that nothing was applied, a
+            // reader would wrongly conclude that the write was not applied.
             throw new UnknownOutcomeException(
-                $"The write may have taken effect, or not: {WhyUnanswered(other)}. Ask again.",
+                $"The outcome of the write is unknown: {DescribeLookupFailure(other)}. Retry the lookup.",
                 write
             );
         }
     }
 
     // Whether the exception states the outcome of the write itself, rather than a failure of the lookup.
-    private static bool IsVerdict(GraftException end, in WriteId write) =>
-        end switch
+    private static bool IsVerdict(GraftException exception, in WriteId write) =>
+        exception switch
         {
             RejectedException rejected => rejected.Reason
                 == (write.Session != 0 ? RejectReason.Fenced : RejectReason.Superseded),
             UnknownOutcomeException unknown => write.Session == 0 || unknown.IsAnswerLost || unknown.IsForgotten,
-            _ => end is SessionExpiredException,
+            _ => exception is SessionExpiredException,
         };
 
-    private static string WhyUnanswered(GraftException end)
+    private static string DescribeLookupFailure(GraftException exception)
     {
-        RejectReason reason = end switch
+        RejectReason reason = exception switch
         {
             RejectedException rejected => rejected.Reason,
             ReadFailedException unread => unread.Reason,
@@ -59,12 +59,12 @@ internal sealed class WriteResolver(
         };
         return reason switch
         {
-            RejectReason.NoQuorum => "too few voters can be reached to find it out",
-            RejectReason.Overloaded => "the cluster has too much to do to find it out",
-            RejectReason.DiskFull => "the leader's disk is full, so it can't find it out",
-            RejectReason.Stopping => "the node that was asked is stopping",
-            RejectReason.Removed => "the node that was asked isn't a member any more",
-            _ => "no leader has found it out in time",
+            RejectReason.NoQuorum => "too few voters are reachable to look it up",
+            RejectReason.Overloaded => "the cluster is too overloaded to look it up",
+            RejectReason.DiskFull => "the lookup failed because the leader's disk is full",
+            RejectReason.Stopping => "the node that received the lookup is stopping",
+            RejectReason.Removed => "the node that received the lookup is no longer a member",
+            _ => "the lookup timed out waiting for a leader to respond",
         };
     }
 
@@ -84,7 +84,7 @@ internal sealed class WriteResolver(
         if (write.Entry == EntryId.Zero)
         {
             throw new UnknownOutcomeException(
-                "The write has neither a number nor a place in the log, so nothing can be found out of it.",
+                "The write has neither a sequence number nor a log position, so its outcome cannot be determined.",
                 write
             );
         }
@@ -93,7 +93,8 @@ internal sealed class WriteResolver(
         await reads.ReadAsync(ReadConsistency.Linearizable, query: null, allowed, CancellationToken.None);
         while (true)
         {
-            // Read this before the lookup: whether an entry was skipped is known only once it is applied.
+            // Read the applied index before the lookup: whether an entry was skipped is known only after the state
+            // machine has reached that entry.
             bool isApplied = view.Now.Applied >= write.Entry.Index;
             bool? isCommitted = await FindAsync(write.Entry);
             if (isCommitted == true && isApplied)
@@ -105,19 +106,19 @@ internal sealed class WriteResolver(
             {
                 throw new RejectedException(
                     RejectReason.Superseded,
-                    $"{write.Entry} was never committed, and can't be any more."
+                    $"Entry {write.Entry} was not committed and never will be."
                 );
             }
 
             TimeSpan left = deadline - services.Clock.Now;
             if (left <= TimeSpan.Zero)
             {
-                string state = isCommitted == true ? "committed and not applied" : "neither committed nor replaced";
-                throw new UnknownOutcomeException($"{write.Entry} is {state} yet.", write);
+                string state = isCommitted == true ? "committed but not yet applied" : "not yet committed or replaced";
+                throw new UnknownOutcomeException($"Entry {write.Entry} is {state}.", write);
             }
 
             // Wait until the entry is applied, as for any other write result, so that the next read on this node sees
-            // it.
+            // the write.
             await reads.ReadAsync(
                 ReadConsistency.AtLeast(write.Entry.Index),
                 query: null,
@@ -136,8 +137,8 @@ internal sealed class WriteResolver(
                     done.SetException(
                         new RejectedException(
                             RejectReason.Superseded,
-                            $"{entry} was lost: the cluster has been recovered from a lost quorum since, and its state is "
-                                + "without the entry."
+                            $"Entry {entry} was lost: the cluster has since been recovered from quorum loss, and "
+                                + "the recovered state does not include the entry."
                         )
                     );
                 }
@@ -146,7 +147,7 @@ internal sealed class WriteResolver(
                     done.SetException(
                         new RejectedException(
                             RejectReason.Superseded,
-                            $"The log says to pass over entry {entry.Index}: {entry} was never carried out."
+                            $"The log marks entry {entry.Index} as skipped, so {entry} was never applied."
                         )
                     );
                 }
@@ -163,8 +164,8 @@ internal sealed class WriteResolver(
                 {
                     done.SetException(
                         new UnknownOutcomeException(
-                            $"The log of this node begins behind {core.Log.Base}: it can't tell any more what stood at "
-                                + $"{entry.Index}.",
+                            $"The log of this node has been compacted up to {core.Log.Base}, so the entry at index "
+                                + $"{entry.Index} can no longer be looked up.",
                             new WriteId(entry, 0, 0)
                         )
                     );

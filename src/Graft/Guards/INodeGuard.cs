@@ -19,13 +19,13 @@ public interface INodeGuard : ILogins
     Credential? Credential { get; }
 
     /// <summary>
-    /// Authorizes a connection. Called when it is established, and again whenever <see cref="GraftNode.JudgeAgain"/> is
-    /// called.
+    /// Authorizes a connection. Called when the connection is established, and again on each call to
+    /// <see cref="GraftNode.JudgeAgain"/>.
     /// </summary>
     /// <param name="hello">
     /// The handshake, with the claimed identity and the result of authentication (<see cref="Hello.ProvedBy"/>).
     /// </param>
-    /// <returns>Null to accept the connection; otherwise the reason for refusing it.</returns>
+    /// <returns>Null to accept the connection; otherwise the reason for the rejection.</returns>
     HelloRefusal? Judge(Hello hello);
 
     /// <summary>Authorizes a client call that neither reads nor writes the state machine.</summary>

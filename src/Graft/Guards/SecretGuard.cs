@@ -4,13 +4,14 @@ namespace Graft;
 
 /// <summary>Admits nodes and clients that authenticate with the cluster secret, and grants them full access.</summary>
 /// <remarks>
-/// The file contains one secret per line. A node authenticates with the first and accepts all of them. A secret is
-/// therefore rotated in three rolling restarts: add the new one below, move it to the top, then remove the old one.
+/// The file contains one secret per line. A node authenticates with the first and accepts all of them. Rotation
+/// therefore takes three rolling restarts: append the new secret, move the new secret to the top, then remove the old
+/// one.
 /// </remarks>
 internal sealed class SecretGuard : INodeGuard
 {
     private readonly Dictionary<string, Verifier> _accepted;
-    private readonly Verifier _nobody = Verifier.OfSecret(Credential.NewToken().Text);
+    private readonly Verifier _dummyVerifier = Verifier.OfSecret(Credential.NewToken().Text);
 
     /// <param name="path">The path of the secret file.</param>
     /// <exception cref="ArgumentException">
@@ -31,7 +32,7 @@ internal sealed class SecretGuard : INodeGuard
             Credential =
                 secrets.Length > 0
                     ? Credential.OfSecret(secrets[0])
-                    : throw new ArgumentException("it's empty.", nameof(path));
+                    : throw new ArgumentException("The file contains no secret.", nameof(path));
             _accepted = secrets
                 .Distinct(StringComparer.Ordinal)
                 .ToDictionary(
@@ -40,13 +41,13 @@ internal sealed class SecretGuard : INodeGuard
                     StringComparer.Ordinal
                 );
         }
-        catch (Exception wrong)
-            when (wrong is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
         {
             throw new ArgumentException(
-                $"SecretFile: the secret in {path} can't be used. {wrong.Message}",
+                $"SecretFile: cannot use the cluster secret in {path}. {exception.Message}",
                 paramName: null,
-                wrong
+                exception
             );
         }
     }
@@ -55,15 +56,15 @@ internal sealed class SecretGuard : INodeGuard
 
     public bool Asks(Login login) => true;
 
-    // Use a dummy verifier for an unknown login, so that it fails exactly like a wrong secret.
-    public Verifier Find(Login login, string remote) => FindSecret(login) ?? _nobody;
+    // Use a dummy verifier for an unknown login, so that authentication fails exactly as for a wrong secret.
+    public Verifier Find(Login login, string remote) => FindSecret(login) ?? _dummyVerifier;
 
     public void Tell(Login login, string remote, bool isProved) { }
 
     public HelloRefusal? Judge(Hello hello) =>
         hello is { Login: { } login, ProvedBy: { } proved } && proved.IsSameAs(FindSecret(login))
             ? null
-            : new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "This cluster asks for its secret.");
+            : new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "Authentication with the cluster secret is required.");
 
     public void Admit(Hello caller, ushort method) { }
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Graft;
 
 /// <summary>
-/// A liveness health check. It is unhealthy only if the node has failed permanently and needs a restart.
+/// A liveness health check that reports unhealthy only if the node has failed permanently and needs a restart.
 /// </summary>
 /// <remarks>
 /// Registered as <c>graft-live</c> with the tag <c>live</c> in a host that calls <c>AddHealthChecks()</c>. A node that

@@ -26,7 +26,7 @@ public sealed class GraftOptions
     public string Listen { get; set; } = new NodeOptions().Listen.ToString();
 
     /// <summary>
-    /// Gets or sets the address at which other nodes reach this one, as <c>host:port</c>, if it differs from
+    /// Gets or sets the address at which other nodes reach this one, as <c>host:port</c>, if different from
     /// <see cref="Listen"/>. Required if the node listens on 0.0.0.0 or [::].
     /// </summary>
     public string? Advertised { get; set; }
@@ -132,7 +132,7 @@ public sealed class GraftOptions
 
     /// <summary>
     /// Gets or sets a callback that sets node options which a configuration section cannot express, such as
-    /// <see cref="NodeOptions.OnAlarm"/>. It is called when the options are validated, and again when the node starts.
+    /// <see cref="NodeOptions.OnAlarm"/>. Called when the options are validated, and again when the node starts.
     /// </summary>
     public Action<NodeOptions>? ConfigureNode { get; set; }
 
@@ -145,7 +145,7 @@ public sealed class GraftOptions
     /// <exception cref="ArgumentException">One or more options are invalid. The message lists all of them.</exception>
     internal NodeOptions ToNodeOptions()
     {
-        List<string> wrong = [];
+        List<string> errors = [];
         NodeOptions options = Node.Copy();
         options.Listen = Parse(Listen, nameof(Listen)) ?? default;
         options.Advertised = Advertised is null ? null : Parse(Advertised, nameof(Advertised));
@@ -165,10 +165,10 @@ public sealed class GraftOptions
         }
         catch (ArgumentException invalid)
         {
-            wrong.Add(invalid.Message);
+            errors.Add(invalid.Message);
         }
 
-        return wrong.Count == 0 ? options : throw new ArgumentException(string.Join(" ", wrong), paramName: null);
+        return errors.Count == 0 ? options : throw new ArgumentException(string.Join(" ", errors), paramName: null);
 
         Network.NodeAddress? Parse(string text, string name)
         {
@@ -177,7 +177,7 @@ public sealed class GraftOptions
                 return address;
             }
 
-            wrong.Add($"{name}: {error}");
+            errors.Add($"{name}: {error}");
             return null;
         }
     }

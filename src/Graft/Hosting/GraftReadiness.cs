@@ -7,8 +7,8 @@ namespace Graft;
 /// result's data describes the status of each group.
 /// </summary>
 /// <remarks>
-/// Registered as <c>graft-ready</c> with the tag <c>ready</c> in a host that calls <c>AddHealthChecks()</c>. It does
-/// not contact other nodes.
+/// Registered as <c>graft-ready</c> with the tag <c>ready</c> in a host that calls <c>AddHealthChecks()</c>. The check
+/// does not contact other nodes.
 /// </remarks>
 public sealed class GraftReadiness : IHealthCheck
 {
@@ -26,26 +26,26 @@ public sealed class GraftReadiness : IHealthCheck
     )
     {
         var data = new Dictionary<string, object>(StringComparer.Ordinal);
-        string? why = null;
+        string? reason = null;
         foreach (HostedNode hosted in _nodes)
         {
             if (hosted.Node is not { } node)
             {
-                why ??= hosted.StartError is { } refused
-                    ? $"The node didn't start. {refused.Message}"
+                reason ??= hosted.StartError is { } error
+                    ? $"The node failed to start. {error.Message}"
                     : "The node is starting.";
                 continue;
             }
 
             // Make the wait cancelable: a group whose turn never runs would otherwise hang the check.
             NodeStatus status = await node.StatusAsync().WaitAsync(cancellationToken);
-            why ??= status.IsReady ? null : status.Explain();
+            reason ??= status.IsReady ? null : status.Explain();
             foreach (GroupStatus group in status.Groups)
             {
                 data.Add($"{group.Node} {group.Group}", group.Explain());
             }
         }
 
-        return why is null ? HealthCheckResult.Healthy(data: data) : HealthCheckResult.Unhealthy(why, data: data);
+        return reason is null ? HealthCheckResult.Healthy(data: data) : HealthCheckResult.Unhealthy(reason, data: data);
     }
 }

@@ -6,13 +6,13 @@ namespace Graft;
 
 /// <summary>Binds a configuration section to <see cref="GraftOptions"/>.</summary>
 /// <remarks>
-/// The binding uses no reflection, so it works the same in trimmed and Native AOT programs. There the framework's
-/// binder silently skips properties whose metadata was removed, and a node without <c>Join</c> bootstraps its own
-/// cluster. Add each new option to this class; <c>HostingTests</c> fails if one is missing.
+/// The binding uses no reflection, and so works the same in trimmed and Native AOT applications. There the framework's
+/// binder silently skips properties whose metadata was removed, and a node without <c>Join</c> would bootstrap a
+/// separate cluster. Add each new option to this class; <c>HostingTests</c> fails if one is missing.
 /// </remarks>
 internal static class GraftSection
 {
-    // Found is not configurable: a node bootstraps a cluster exactly if Join is empty.
+    // NodeOptions.Found is not configurable: a node bootstraps a cluster if and only if Join is empty.
     private static readonly Option[] Options =
     [
         Text(nameof(NodeOptions.DataDirectory), static (options, value) => options.Node.DataDirectory = value),
@@ -75,7 +75,8 @@ internal static class GraftSection
         }
     }
 
-    // An element without a value becomes an invalid address. Skipping it could leave Join empty.
+    // An element without a value becomes an invalid address. Skipping such elements could leave Join empty, and the
+    // node would bootstrap a new cluster.
     private static void BindJoin(GraftOptions options, IConfigurationSection list)
     {
         foreach (IConfigurationSection element in list.GetChildren())
@@ -142,7 +143,7 @@ internal static class GraftSection
         (ulong)Read(key, new UInt64Converter().ConvertFromInvariantString, "a non-negative integer");
 
     private static TimeSpan ReadTimeSpan(IConfigurationSection key) =>
-        (TimeSpan)Read(key, new TimeSpanConverter().ConvertFromInvariantString, "a time as hours:minutes:seconds");
+        (TimeSpan)Read(key, new TimeSpanConverter().ConvertFromInvariantString, "a duration as hours:minutes:seconds");
 
     private static MemberKind ReadMemberKind(IConfigurationSection key) =>
         (MemberKind)Read(

@@ -12,8 +12,8 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
 {
     public ValidateOptionsResult Validate(string? name, GraftOptions options)
     {
-        string[] wrong = [.. section.GetChildren().Select(ValidateKey).OfType<string>()];
-        return wrong.Length == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(wrong);
+        string[] errors = [.. section.GetChildren().Select(ValidateKey).OfType<string>()];
+        return errors.Length == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(errors);
     }
 
     private static string? ValidateKey(IConfigurationSection child)
@@ -34,11 +34,13 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
 
         if (known == nameof(GraftOptions.Join) && child.Value is { Length: > 0 } text)
         {
-            return $"{child.Path} is a list of addresses, and '{text}' is a text. Write [\"{text}\"], or set {child.Path.Replace(":", "__", StringComparison.Ordinal)}__0.";
+            return $"{child.Path} must be a list of addresses, but was the string '{text}'. Use [\"{text}\"], or "
+                + $"set the environment variable {child.Path.Replace(":", "__", StringComparison.Ordinal)}__0.";
         }
 
         return GraftSection.IsTime(known) && int.TryParse(child.Value, CultureInfo.InvariantCulture, out int days)
-            ? $"{child.Path} is a time as hours:minutes:seconds; '{child.Value}' would be {days} days. A fifth of a second is 00:00:00.2."
+            ? $"{child.Path} must be a duration as hours:minutes:seconds; "
+                + $"'{child.Value}' would be read as {days} days. For example, 200 ms is 00:00:00.2."
             : null;
     }
 
@@ -48,11 +50,11 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
     private static string DescribeUnknown(IConfigurationSection child, IReadOnlyList<string> names)
     {
         string nearest = names.MinBy(name => Distance(name, child.Key))!;
-        return $"{child.Path} isn't an option of a node. "
+        return $"{child.Path} is not a valid node option. "
             + (
                 Distance(nearest, child.Key) <= 3
                     ? $"Did you mean {nearest}?"
-                    : $"There are {string.Join(", ", names.Order(StringComparer.Ordinal))}."
+                    : $"Valid options are {string.Join(", ", names.Order(StringComparer.Ordinal))}."
             );
     }
 

@@ -7,14 +7,14 @@ using Microsoft.Extensions.Options;
 namespace Graft;
 
 /// <summary>
-/// Starts and stops a node with its host. Stops the host if the node cannot start, has failed, or was removed and asked
-/// to stop.
+/// Starts and stops a node together with the host. Stops the host if the node cannot start, has failed, or was removed
+/// and asked to stop.
 /// </summary>
 /// <remarks>
 /// The node starts concurrently with the host's other services. Joining may take minutes, and a host that is still
 /// starting responds to no probes and exits with an unhandled exception if asked to stop. Regardless of where
 /// <c>AddGraft</c> is called, the node begins starting before the other services and stops after them, because some of
-/// them call it during their own startup and shutdown.
+/// them call the node during their own startup and shutdown.
 /// </remarks>
 internal sealed partial class GraftService(
     IOptions<GraftOptions> options,
@@ -26,8 +26,8 @@ internal sealed partial class GraftService(
 {
     private static readonly TimeSpan StopDelay = TimeSpan.FromMilliseconds(100);
 
-    // After this time, calls are rejected even if the host hasn't started: a service that waits for the node during its
-    // own startup blocks the host.
+    // If the node has failed to start, calls are rejected after this delay even if the host hasn't started. Otherwise a
+    // service that waits for the node during startup would block the host forever.
     private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan CreationPause = TimeSpan.FromSeconds(2);
@@ -35,7 +35,7 @@ internal sealed partial class GraftService(
     private readonly CancellationTokenSource _stop = new();
     private GraftNode? _node;
     private Task _starting = Task.CompletedTask;
-    private Exception? _refused;
+    private Exception? _startError;
     private bool _hasLifecycle;
     private Task _creating = Task.CompletedTask;
     private Task _watch = Task.CompletedTask;
@@ -75,9 +75,9 @@ internal sealed partial class GraftService(
         await _starting;
         if (_node is not { } node)
         {
-            if (_refused is { } refused)
+            if (_startError is { } error)
             {
-                hosted.Refuse(refused);
+                hosted.Refuse(error);
             }
 
             return;
@@ -104,10 +104,14 @@ internal sealed partial class GraftService(
     {
         try
         {
-            NodeOptions told = options.Value.ToNodeOptions();
-            hosted.Timeout = told.DefaultTimeout;
-            told.Logger ??= logger;
-            GraftNode node = await GraftNode.StartAsync(told, group => machines.New(group, told.Groups), _stop.Token);
+            NodeOptions nodeOptions = options.Value.ToNodeOptions();
+            hosted.Timeout = nodeOptions.DefaultTimeout;
+            nodeOptions.Logger ??= logger;
+            GraftNode node = await GraftNode.StartAsync(
+                nodeOptions,
+                group => machines.New(group, nodeOptions.Groups),
+                _stop.Token
+            );
             _node = node;
             foreach (string note in node.Notes)
             {
@@ -117,7 +121,12 @@ internal sealed partial class GraftService(
             Log.Started(logger, node.Id, node.Cluster, Describe(node.Origin), node.Address.ToString());
             if (node.Origin == NodeOrigin.Founded)
             {
-                Log.Founded(logger, node.Cluster, node.Address.ToString(), Path.GetFullPath(told.DataDirectory ?? ""));
+                Log.Founded(
+                    logger,
+                    node.Cluster,
+                    node.Address.ToString(),
+                    Path.GetFullPath(nodeOptions.DataDirectory ?? "")
+                );
             }
 
             hosted.Node = node;
@@ -131,22 +140,22 @@ internal sealed partial class GraftService(
             hosted.Refuse(cancelled);
         }
 #pragma warning disable CA1031 // Not awaited until shutdown, so any failure must stop the host here.
-        catch (Exception refused)
+        catch (Exception error)
 #pragma warning restore CA1031
         {
-            Log.NotStarted(logger, refused.Message, IsExpected(refused) ? null : refused);
-            EndHost(refused);
+            Log.NotStarted(logger, error.Message, IsExpected(error) ? null : error);
+            EndHost(error);
         }
     }
 
-    // A separate method, because in an async method the analyzers demand CancelAsync, which leaves the scheduling
-    // context.
+    // A separate method, because in an async method the analyzers require CancelAsync, which runs the callbacks outside
+    // the node's scheduling context.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     // Exceptions whose message is sufficient. Others, such as those from the application's constructors, are logged
     // with their stack trace.
-    private static bool IsExpected(Exception refused) =>
-        refused
+    private static bool IsExpected(Exception error) =>
+        error
             is OptionsValidationException
                 or ArgumentException
                 or IOException
@@ -157,41 +166,41 @@ internal sealed partial class GraftService(
                 or SnapshotException
                 or FoundingRefusedException;
 
-    // Wait until the host has started. Otherwise its other services would see a canceled startup, and most of them
-    // throw. Calls to the node are not rejected any earlier either: a background service that lets the rejection escape
-    // stops the host, and a web server whose startup is canceled that way kills the process with a signal instead of
-    // the exit code.
-    private void EndHost(Exception? refused = null)
+    // Stop the host only after startup has completed. Otherwise the other services would see a canceled startup, and
+    // most of them throw. Calls to the node are not rejected any earlier either: a background service that lets the
+    // rejection escape stops the host, and a web server whose startup is canceled that way kills the process with a
+    // signal instead of the exit code.
+    private void EndHost(Exception? error = null)
     {
         Environment.ExitCode = 1;
-        _refused = refused;
-        if (refused is not null && !lifetime.ApplicationStarted.IsCancellationRequested)
+        _startError = error;
+        if (error is not null && !lifetime.ApplicationStarted.IsCancellationRequested)
         {
-            _ = RefuseLateAsync(refused);
+            _ = RefuseLateAsync(error);
         }
 
         lifetime.ApplicationStarted.Register(() => _ = EndStartedHostAsync());
     }
 
-    private async Task RefuseLateAsync(Exception refused)
+    private async Task RefuseLateAsync(Exception error)
     {
         await Task.Delay(RefusalDelay, TimeProvider.System, CancellationToken.None);
-        hosted.Refuse(refused);
+        hosted.Refuse(error);
     }
 
-    // Callbacks run in reverse registration order, and the host logs its startup from its own callback. Without the
-    // delay, the shutdown would be logged before the startup.
+    // ApplicationStarted callbacks run in reverse registration order, and the host logs the startup from one of them.
+    // Without the delay, the shutdown would be logged before the startup.
     private async Task EndStartedHostAsync()
     {
         await Task.Delay(StopDelay, TimeProvider.System, CancellationToken.None);
         lifetime.StopApplication();
-        if (_refused is { } refused)
+        if (_startError is { } error)
         {
-            hosted.Refuse(refused);
+            hosted.Refuse(error);
         }
     }
 
-    // Groups are created through the first group's log, which may have no leader yet.
+    // Groups are created through the default group, which may have no leader yet.
     private async Task CreateGroupsAsync(GraftNode node)
     {
         try
@@ -216,7 +225,7 @@ internal sealed partial class GraftService(
 
     private async Task CreateGroupAsync(GraftNode node, GroupId group)
     {
-        for (bool isTold = false; ; isTold = true)
+        for (bool isLogged = false; ; isLogged = true)
         {
             try
             {
@@ -230,7 +239,7 @@ internal sealed partial class GraftService(
             }
             catch (GraftException failure)
             {
-                if (!isTold)
+                if (!isLogged)
                 {
                     Log.GroupLate(logger, group, failure.Message);
                 }
@@ -243,10 +252,10 @@ internal sealed partial class GraftService(
     private static string Describe(NodeOrigin origin) =>
         origin switch
         {
-            NodeOrigin.Founded => "founded now",
-            NodeOrigin.Joined => "joined now",
-            NodeOrigin.Removed => "which has removed it",
-            _ => "known from its data directory; Join isn't looked at",
+            NodeOrigin.Founded => "newly bootstrapped",
+            NodeOrigin.Joined => "newly joined",
+            NodeOrigin.Removed => "no longer a member",
+            _ => "restarted from its data directory, without joining again",
         };
 
     private async Task WatchAsync(GraftNode node)
@@ -259,14 +268,13 @@ internal sealed partial class GraftService(
             }
             finally
             {
-                // Stop the host even if logging failed, so that it doesn't keep running with a dead node.
+                // Stop the host even if logging failed. Otherwise the process would keep running with a dead node.
                 EndHost();
             }
         }
         else if (_node is not null)
         {
-            // The node stopped on its own: it was first notified of its removal without a stop request, and has now
-            // been asked to stop.
+            // The node stopped itself: the first removal notification had no stop request, but a later one did.
             lifetime.StopApplication();
         }
     }
@@ -280,8 +288,9 @@ internal sealed partial class GraftService(
             removal.Group,
             removal.Index,
             removal.ShallStop
-                ? "It was asked to stop, and does."
-                : "It idles. To have it back as a new member, stop it, delete its data directory and start it with Join."
+                ? "The node is stopping, as requested."
+                : "The node is now idle. To rejoin as a new member, stop the node, delete its data directory "
+                    + "and start it with the Join option."
         );
         if (removal.ShallStop)
         {
@@ -294,7 +303,7 @@ internal sealed partial class GraftService(
         [LoggerMessage(
             1001,
             LogLevel.Information,
-            "{Node} of cluster {Cluster} ({Origin}) is up and listens on {Address}."
+            "{Node} of cluster {Cluster} ({Origin}) started and is listening on {Address}."
         )]
         internal static partial void Started(
             ILogger logger,
@@ -304,13 +313,13 @@ internal sealed partial class GraftService(
             string address
         );
 
-        [LoggerMessage(1002, LogLevel.Information, "{Node} has stopped; its log is closed in order.")]
+        [LoggerMessage(1002, LogLevel.Information, "{Node} has stopped and closed its log cleanly.")]
         internal static partial void Stopped(ILogger logger, Consensus.NodeId node);
 
-        [LoggerMessage(1003, LogLevel.Warning, "{Node} found at its start: {Note}")]
+        [LoggerMessage(1003, LogLevel.Warning, "{Node} reported at startup: {Note}")]
         internal static partial void Found(ILogger logger, Consensus.NodeId node, string note);
 
-        [LoggerMessage(1004, LogLevel.Critical, "{Node} can't go on and answers nobody any more: {Reason}")]
+        [LoggerMessage(1004, LogLevel.Critical, "{Node} has failed and no longer serves requests: {Reason}")]
         internal static partial void Failed(ILogger logger, Consensus.NodeId node, string reason, Exception failure);
 
         [LoggerMessage(
@@ -329,23 +338,23 @@ internal sealed partial class GraftService(
         [LoggerMessage(1006, LogLevel.Information, "{Parting}")]
         internal static partial void Parted(ILogger logger, string parting);
 
-        [LoggerMessage(1008, LogLevel.Critical, "The node can't start. {Reason}")]
+        [LoggerMessage(1008, LogLevel.Critical, "The node failed to start. {Reason}")]
         internal static partial void NotStarted(ILogger logger, string reason, Exception? bug);
 
         [LoggerMessage(
             1009,
             LogLevel.Information,
-            "The node was stopped before it was up. What it had begun goes on at its next start."
+            "The node was stopped before startup completed. Any unfinished work resumes at the next start."
         )]
         internal static partial void StoppedEarly(ILogger logger);
 
         [LoggerMessage(
             1014,
             LogLevel.Warning,
-            "This node has founded cluster {Cluster}, and is its only member. Other instances join it if they start "
-                + "with the setting Graft:Join:0={Address}. If this one was to join others, they are two clusters now, and "
-                + "each runs all work: stop this one, delete {Directory}, and start it with the address of another in "
-                + "Graft:Join:0."
+            "This node bootstrapped cluster {Cluster} and is the only member. To add other instances, start them "
+                + "with the setting Graft:Join:0={Address}. If this node was meant to join an existing cluster, "
+                + "there are now two separate clusters, and each runs all work. In that case, stop this node, "
+                + "delete {Directory}, and restart the node with Graft:Join:0 set to the address of an existing member."
         )]
         internal static partial void Founded(
             ILogger logger,
@@ -357,15 +366,15 @@ internal sealed partial class GraftService(
         [LoggerMessage(
             1011,
             LogLevel.Warning,
-            "The cluster hasn't created {Group} yet, which this program has a state machine for. "
-                + "The node goes on asking. {Reason}"
+            "The cluster has not yet created {Group}, for which this application has a state machine. "
+                + "Retrying. {Reason}"
         )]
         internal static partial void GroupLate(ILogger logger, Consensus.GroupId group, string reason);
 
         [LoggerMessage(
             1012,
             LogLevel.Error,
-            "The cluster won't create {Group}, which this program has a state machine for. {Reason}"
+            "The cluster cannot create {Group}, for which this application has a state machine. {Reason}"
         )]
         internal static partial void NoGroup(ILogger logger, Consensus.GroupId group, string reason);
     }

@@ -22,10 +22,10 @@ public static class GraftServiceCollectionExtensions
     /// Registers <see cref="IRaftNode{TMachine, TCommand, TResult}"/>, through which the application uses the state
     /// machine, and <see cref="RaftNode{TMachine, TCommand, TResult}"/>, which also exposes the node. If the host calls
     /// <c>AddHealthChecks()</c>, the checks <see cref="GraftLiveness"/> and <see cref="GraftReadiness"/> are included,
-    /// tagged <c>live</c> and <c>ready</c>. The node starts and stops with the host. It starts in the background,
-    /// because joining may take minutes, and calls wait for it. If the node cannot start (invalid options, another
-    /// node's directory, a port in use) or fails later, it logs the reason and stops the host with exit code 1. A node
-    /// that was removed and asked to stop stops the host with exit code 0.
+    /// tagged <c>live</c> and <c>ready</c>. The node starts and stops with the host. Startup runs in the background,
+    /// because joining may take minutes, and calls wait until the node has started. A node that cannot start (invalid
+    /// options, another node's directory, a port in use) or that fails later logs the reason and stops the host with
+    /// exit code 1. A node that was removed and asked to stop stops the host with exit code 0.
     /// </remarks>
     /// <param name="services">The host's service collection.</param>
     /// <param name="section">
@@ -37,9 +37,11 @@ public static class GraftServiceCollectionExtensions
     /// <typeparam name="TCommand">The type of the replicated commands.</typeparam>
     /// <typeparam name="TResult">The type of the commands' results.</typeparam>
     /// <returns>The same service collection, for chaining.</returns>
-    [RequiresUnreferencedCode("JSON by reflection. Where code is trimmed, pass the JsonTypeInfo of both types.")]
+    [RequiresUnreferencedCode(
+        "JSON serialization uses reflection. In trimmed applications, pass the JsonTypeInfo of both types."
+    )]
     [RequiresDynamicCode(
-        "JSON by reflection. Where code is compiled ahead of time, pass the JsonTypeInfo of both types."
+        "JSON serialization uses reflection. In Native AOT applications, pass the JsonTypeInfo of both types."
     )]
     public static IServiceCollection AddGraft<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
@@ -96,7 +98,7 @@ public static class GraftServiceCollectionExtensions
     /// <c>AddGraftLocks</c> and similar, or groups added with <see cref="AddGraftGroup"/>.
     /// </summary>
     /// <remarks>
-    /// The application can later add a state machine with another <c>AddGraft</c> overload and keep its data directory.
+    /// The application can later add a state machine with another <c>AddGraft</c> overload and keep the data directory.
     /// In that case, update all nodes before sending the first command.
     /// </remarks>
     /// <param name="services">The host's service collection.</param>
@@ -107,13 +109,13 @@ public static class GraftServiceCollectionExtensions
         AddNode(services, section, new HostedNode(), static (_, _) => new NoStateMachine());
 
     /// <summary>
-    /// Adds a group with its own state machine to the node registered by <c>AddGraft</c>. The two methods may be called
-    /// in either order.
+    /// Adds a group with a separate state machine to the node registered by <c>AddGraft</c>. The two methods may be
+    /// called in either order.
     /// </summary>
     /// <remarks>
-    /// Each node requests the group at startup, and the cluster creates it on the first request. Nodes whose
-    /// application lacks the group count as unavailable members of it, so the group works once a majority of nodes has
-    /// it. Access the group through <see cref="HostedNode"/> and <see cref="GraftNode.Group(GroupId)"/>.
+    /// Each node requests the group at startup, and the first request creates the group. Nodes whose application
+    /// doesn't call this method for the group count as unavailable members, so the group works once a majority of nodes
+    /// has added it. Access the group through <see cref="HostedNode"/> and <see cref="GraftNode.Group(GroupId)"/>.
     /// </remarks>
     /// <param name="services">The host's service collection.</param>
     /// <param name="id">
@@ -135,15 +137,18 @@ public static class GraftServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(machine);
         if (id == GraftNode.DefaultGroup)
         {
-            throw new ArgumentException($"{id} is the first group. AddGraft takes its state machine.", nameof(id));
+            throw new ArgumentException(
+                $"{id} is the default group. Use AddGraft to register its state machine.",
+                nameof(id)
+            );
         }
 
-        bool isThere = services.Any(service =>
+        bool isRegistered = services.Any(service =>
             service.ServiceType == typeof(HostedGroup) && ((HostedGroup)service.ImplementationInstance!).Id == id
         );
-        return isThere
+        return isRegistered
             ? throw new InvalidOperationException(
-                $"AddGraftGroup was called for {id} before. Give each group an id of its own."
+                $"AddGraftGroup was already called for {id}. Each group must have a unique ID."
             )
             : services.AddSingleton(new HostedGroup(id, machine));
     }
@@ -160,9 +165,9 @@ public static class GraftServiceCollectionExtensions
         if (services.Any(static service => service.ServiceType == typeof(HostedNode)))
         {
             throw new InvalidOperationException(
-                "AddGraft was called before, and a host has one node. Locks and other blocks use that one, so leave "
-                    + "this call out. For another state machine call AddGraftGroup; for another node, "
-                    + "GraftNode.StartAsync."
+                "AddGraft was already called, and a host can have only one node. Locks and other coordination "
+                    + "primitives use that node, so remove this call. To add another state machine, call "
+                    + "AddGraftGroup. To start another node, call GraftNode.StartAsync."
             );
         }
 

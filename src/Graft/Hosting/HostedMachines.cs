@@ -23,10 +23,10 @@ internal sealed class HostedMachines(
 
     /// <summary>Creates a group's state machine.</summary>
     /// <param name="id">The group.</param>
-    /// <param name="told">The groups listed in the options.</param>
+    /// <param name="configured">The groups listed in the options.</param>
     /// <returns>The state machine, or null if the application has none for the group.</returns>
-    internal IStateMachine? New(GroupId id, IList<GroupId> told) =>
+    internal IStateMachine? New(GroupId id, IList<GroupId> configured) =>
         Array.Find(_groups, group => group.Id == id) is { } known ? known.NewMachine(services)
-        : id == GraftNode.DefaultGroup || told.Contains(id) ? first(services, id)
+        : id == GraftNode.DefaultGroup || configured.Contains(id) ? first(services, id)
         : null;
 }

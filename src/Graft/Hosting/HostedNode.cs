@@ -1,9 +1,9 @@
 namespace Graft;
 
-/// <summary>Provides access to a host's node, independent of its state machine types. Thread-safe.</summary>
+/// <summary>Provides access to a host's node, independent of the state machine types. Thread-safe.</summary>
 /// <remarks>
 /// Registered by <c>AddGraft</c>. The node starts in the background, because joining may take minutes.
-/// <see cref="RaftNode{TMachine, TCommand, TResult}"/> exposes the same node with the types of its default group's
+/// <see cref="RaftNode{TMachine, TCommand, TResult}"/> exposes the same node with the types of the default group's
 /// state machine.
 /// </remarks>
 public sealed class HostedNode
@@ -13,7 +13,7 @@ public sealed class HostedNode
 
     internal HostedNode() { }
 
-    /// <summary>Gets the node, or null if it has not started yet.</summary>
+    /// <summary>Gets the node, or null until startup has completed.</summary>
     public GraftNode? Node
     {
         get => Volatile.Read(ref _node);
@@ -24,21 +24,21 @@ public sealed class HostedNode
         }
     }
 
-    /// <summary>Completes when the node has started, or faults with the reason that it cannot start.</summary>
+    /// <summary>Completes when the node has started, or faults with the startup error.</summary>
     internal Task<GraftNode> Started => _started.Task;
 
-    /// <summary>The reason that the node cannot start, or null if it has started or is still starting.</summary>
+    /// <summary>The startup error, or null if the node has started or is still starting.</summary>
     internal Exception? StartError => _started.Task.Exception?.InnerException;
 
     /// <summary>How long a call waits for the node to start.</summary>
     internal TimeSpan Timeout { get; set; } = new NodeOptions().DefaultTimeout;
 
     /// <summary>Records that the node will not start, and fails all waiters.</summary>
-    internal void Refuse(Exception why)
+    internal void Refuse(Exception exception)
     {
-        _started.TrySetException(why);
+        _started.TrySetException(exception);
 
-        // Mark the exception as observed: it has been logged, and there may be no waiter.
+        // Mark the exception as observed: the failure has already been logged, and there may be no waiter.
         _ = _started.Task.Exception;
     }
 
@@ -53,7 +53,9 @@ public sealed class HostedNode
     /// </remarks>
     public Task<GraftNode> StartedAsync(CancellationToken cancellation = default) => Started.WaitAsync(cancellation);
 
-    /// <summary>Returns the node for use in a call, waiting up to the default call timeout for it to start.</summary>
+    /// <summary>
+    /// Returns the node for use in a call, waiting up to the default call timeout for startup to complete.
+    /// </summary>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="RejectedException">The node did not start in time, or cannot start.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -72,12 +74,12 @@ public sealed class HostedNode
         {
             throw new RejectedException(
                 RejectReason.TimedOut,
-                "This node isn't up yet: it is starting, or joining its cluster."
+                "Timed out waiting for this node to start. The node is still starting or joining the cluster."
             );
         }
-        catch (Exception refused) when (refused == StartError)
+        catch (Exception exception) when (exception == StartError)
         {
-            throw new RejectedException(RejectReason.Stopping, $"This node didn't start. {refused.Message}");
+            throw new RejectedException(RejectReason.Stopping, $"This node failed to start. {exception.Message}");
         }
     }
 }

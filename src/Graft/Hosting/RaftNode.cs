@@ -7,7 +7,7 @@ namespace Graft;
 /// <summary>The application's typed interface to its replicated state machine.</summary>
 /// <remarks>
 /// Registered by <c>AddGraft</c>. The node starts in the background, because joining may take minutes. Calls wait for
-/// it for up to the <c>DefaultTimeout</c> option and are then rejected. Thread-safe.
+/// startup for up to the <c>DefaultTimeout</c> option and are then rejected. Thread-safe.
 /// </remarks>
 /// <typeparam name="TMachine">The state machine type.</typeparam>
 /// <typeparam name="TCommand">The type of the replicated commands.</typeparam>
@@ -24,21 +24,21 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
 
     /// <summary>Gets the underlying node, for untyped operations such as membership, leadership and status.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The node has not started yet. Use <see cref="StartedAsync"/> to wait for it.
+    /// The node has not started yet. Await <see cref="StartedAsync"/> first.
     /// </exception>
     public GraftNode Node =>
-        _hosted.Node ?? throw new InvalidOperationException("The node isn't up yet. Wait for it by StartedAsync.");
+        _hosted.Node ?? throw new InvalidOperationException("The node has not started yet. Await StartedAsync first.");
 
     /// <summary>Gets the group that the state machine belongs to.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The node has not started yet. Use <see cref="StartedAsync"/> to wait for it.
+    /// The node has not started yet. Await <see cref="StartedAsync"/> first.
     /// </exception>
     public GraftGroup Group => Node.Group();
 
     /// <inheritdoc/>
     public CancellationToken Leadership => _hosted.Node?.Group().Leadership ?? new CancellationToken(canceled: true);
 
-    /// <summary>Waits until the node has started and, if configured to, has joined its cluster.</summary>
+    /// <summary>Waits until the node has started and, if configured to, has joined the cluster.</summary>
     /// <param name="cancellation">Cancels the wait. The node continues to start.</param>
     /// <exception cref="OperationCanceledException">
     /// The wait was canceled, or the host stopped before the node had started.
@@ -60,7 +60,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         byte[] bytes = _commands.Write(command);
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
         WriteResult written = await node.Group().WriteCheckedAsync(bytes, cancellation);
-        return new WriteResult<TResult>(written.Index, ReadAnswer(written));
+        return new WriteResult<TResult>(written.Index, ReadResult(written));
     }
 
     /// <inheritdoc/>
@@ -77,7 +77,8 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         }
         catch (RejectedException notStarted)
         {
-            // Only the lookup was rejected. A RejectedException would tell the caller to send the command again.
+            // Only the lookup was rejected. From a RejectedException, the caller would conclude that resending the
+            // command is safe.
             throw new UnknownOutcomeException(
                 $"The outcome of the write could not be looked up. {notStarted.Message}",
                 write
@@ -87,14 +88,15 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         return (await node.Group().ResolveAsync(write, timeout).AsTask().WaitAsync(cancellation)).Index;
     }
 
-    private TResult ReadAnswer(in WriteResult written)
+    private TResult ReadResult(in WriteResult written)
     {
         if (written.Answer.Span.SequenceEqual(TypedAnswer.NotUnderstood.Span))
         {
             // The command was proposed by a version that didn't validate commands. Deserializing this marker would
             // return a result that was never computed.
             throw new JsonException(
-                $"The state machine that answered doesn't know this {typeof(TCommand).Name}, and did nothing (entry {written.Index}). Update the program of all nodes."
+                $"The state machine that handled entry {written.Index} does not recognize this "
+                    + $"{typeof(TCommand).Name} and ignored the command. Update the application on all nodes."
             );
         }
 
@@ -102,11 +104,12 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         {
             return JsonSerializer.Deserialize(written.Answer.Span, _results)!;
         }
-        catch (NotSupportedException unread)
+        catch (NotSupportedException exception)
         {
             throw new JsonException(
-                $"The command was carried out at entry {written.Index}, and its answer can't be read as {typeof(TResult).Name}. {unread.Message}",
-                unread
+                $"The command was applied at entry {written.Index}, but its result cannot be deserialized as "
+                    + $"{typeof(TResult).Name}. {exception.Message}",
+                exception
             );
         }
     }
@@ -119,15 +122,15 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     )
     {
         ArgumentNullException.ThrowIfNull(read);
-        T answer = default!;
+        T result = default!;
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
         await node.Group()
             .VisitAsync(
-                machine => answer = read((TMachine)((TypedStateMachine<TCommand, TResult>)machine).Machine),
+                machine => result = read((TMachine)((TypedStateMachine<TCommand, TResult>)machine).Machine),
                 consistency,
                 default,
                 cancellation
             );
-        return answer;
+        return result;
     }
 }

@@ -5,16 +5,17 @@ namespace Graft;
 
 /// <summary>Tracks addresses that this cluster and another one both attribute to one of their members.</summary>
 /// <remarks>
-/// The usual cause is a node that lost its disk and was restarted with the option to bootstrap a cluster. The two
-/// clusters never mix, because every handshake names its cluster. But a client that knows only the address cannot tell
-/// them apart, so the operator must be warned. The other side's claims are not authenticated.
+/// The usual cause is a node that was restarted with an empty disk and the option to bootstrap a cluster. The two
+/// clusters never mix, because every handshake includes the cluster ID. But a client that knows only the address cannot
+/// distinguish them, so the operator must be warned. The other side's claims are not authenticated.
 /// </remarks>
 /// <param name="time">The clock.</param>
 internal sealed class AddressConflicts(TimeProvider time)
 {
     /// <summary>
-    /// How long a claim is remembered. A member retries an unreachable peer within 5.5 seconds
-    /// (<see cref="FoundingWatch.WaitOf"/>), so after this much silence it has stopped trying.
+    /// How long another cluster's claim to this node's address is remembered. A member retries an unreachable peer
+    /// within 5.5 seconds (<see cref="FoundingWatch.WaitOf"/>), so this much silence means that the retries have
+    /// stopped.
     /// </summary>
     internal static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(30);
 
@@ -42,8 +43,7 @@ internal sealed class AddressConflicts(TimeProvider time)
     }
 
     /// <summary>
-    /// Records a refused handshake, if it came from a member of another cluster that expects one of its peers at this
-    /// address.
+    /// Records a rejected handshake, if the sender is a member of another cluster that expects a peer at this address.
     /// </summary>
     /// <param name="hello">The handshake.</param>
     /// <param name="own">This node's cluster.</param>
@@ -61,7 +61,7 @@ internal sealed class AddressConflicts(TimeProvider time)
 
     /// <summary>Describes the current conflicts, or returns an empty string if there are none.</summary>
     /// <param name="own">This node's address.</param>
-    /// <param name="find">Returns a member's address, or null if it is unknown.</param>
+    /// <param name="find">Returns a member's address, or null if unknown.</param>
     internal string Describe(NodeAddress own, Func<NodeId, NodeAddress?> find)
     {
         List<string> sentences = [];
@@ -70,15 +70,15 @@ internal sealed class AddressConflicts(TimeProvider time)
             foreach ((NodeId member, ClusterId other) in _replaced)
             {
                 string place = find(member) is { } address ? $", {address}" : "";
-                sentences.Add($"A node of cluster {other} answers at the address of member {member}{place}.");
+                sentences.Add($"A node of cluster {other} is responding at the address of member {member}{place}.");
             }
 
             if (_claim is { } claim && time.GetElapsedTime(_claimedAt) < Lifetime)
             {
                 string place = claim.Advertised is { } address ? $" at {address}" : "";
                 sentences.Add(
-                    $"Cluster {claim.Cluster} has {own} as the address of its member {claim.Expected}: "
-                        + $"{claim.Node}{place} looks for it there."
+                    $"Cluster {claim.Cluster} lists {own} as the address of its member {claim.Expected}, and "
+                        + $"{claim.Node}{place} is trying to connect to that member there."
                 );
             }
         }

@@ -6,20 +6,20 @@ namespace Graft;
 /// <summary>Handles RPCs from clients and other nodes.</summary>
 internal sealed class CallService(
     NodeRuntime runtime,
-    LeaderRequests desk,
+    LeaderRequests leaderRequests,
     INodeGuard? guard,
     Func<ValueTask<NodeVitals>> vitals,
-    Action<ReadOnlyMemory<byte>>? told
+    Action<ReadOnlyMemory<byte>>? onNotification
 )
 {
     /// <summary>
-    /// The maximum number of times a request is forwarded. Reaching it means that the forwarding nodes disagree about
-    /// the leader.
+    /// The maximum number of times a request is forwarded. A request reaches this limit only if the forwarding nodes
+    /// disagree about the leader.
     /// </summary>
     internal const int HopsMax = 3;
 
     // Leaves space for the few bytes that precede the result in a reply.
-    private const int AnswerBytesMax = WireLimits.CallBodyBytesMax - 64;
+    private const int ResultBytesMax = WireLimits.CallBodyBytesMax - 64;
 
     internal async ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation)
     {
@@ -35,15 +35,15 @@ internal sealed class CallService(
                 : Failure(
                     ReplyStatus.Rejected,
                     RejectReason.NoSuchGroup,
-                    $"{runtime.Identity.Node} has no {request.Group}."
+                    $"Group {request.Group} does not exist on {runtime.Identity.Node}."
                 );
         }
 
         try
         {
-            if (GuardOf(request) is { } judge && request.Method is not (CallMethod.Write or CallMethod.Read))
+            if (GuardOf(request) is { } activeGuard && request.Method is not (CallMethod.Write or CallMethod.Read))
             {
-                judge.Admit(request.Caller, request.Method);
+                activeGuard.Admit(request.Caller, request.Method);
             }
 
             return request.Method switch
@@ -53,7 +53,7 @@ internal sealed class CallService(
                 CallMethod.Describe => Done((await group.DescribeAsync()).Encode()) with { ChangedNothing = true },
                 CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
                     WriteReply.Encode(
-                        await desk.RequestAsync(
+                        await leaderRequests.RequestAsync(
                             group,
                             request.Method,
                             request.Body.ToArray(),
@@ -71,11 +71,11 @@ internal sealed class CallService(
                 CallMethod.Ready => await CheckReadyAsync(group),
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
-                CallMethod.Tell => HandleTell(request),
+                CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,
                     RejectReason.Malformed,
-                    $"Method {request.Method} is unknown here; this node may be older than its caller."
+                    $"Unknown method {request.Method}; this node may be older than its caller."
                 ),
             };
         }
@@ -86,11 +86,11 @@ internal sealed class CallService(
                 RetryAfter = overloaded.RetryAfter,
             };
         }
-        catch (MembershipRefusedException refused)
+        catch (MembershipRefusedException exception)
         {
-            var body = new FailureReply(refused.Reason, refused.Leader, default, refused.Message)
+            var body = new FailureReply(exception.Reason, exception.Leader, default, exception.Message)
             {
-                Members = (refused.Refusal, refused.Index),
+                Members = (exception.Refusal, exception.Index),
             };
             return new CallReply(ReplyStatus.Rejected, body.Encode());
         }
@@ -104,13 +104,13 @@ internal sealed class CallService(
         }
         catch (UnknownOutcomeException unknown)
         {
-            RejectReason why =
+            RejectReason reason =
                 unknown.IsAnswerLost ? RejectReason.TooLarge
                 : unknown.IsForgotten ? RejectReason.AnswerForgotten
                 : RejectReason.None;
             return new CallReply(
                 ReplyStatus.Unknown,
-                new FailureReply(why, null, unknown.Write, unknown.Message).Encode()
+                new FailureReply(reason, null, unknown.Write, unknown.Message).Encode()
             );
         }
         catch (ReadFailedException failed)
@@ -119,8 +119,8 @@ internal sealed class CallService(
         }
     }
 
-    // Calls from nodes aren't checked: the node has authenticated, and any request it forwards was authorized where it
-    // first arrived.
+    // Calls from nodes aren't checked: the calling node has authenticated, and a forwarded request was authorized by
+    // the node that received it from the client.
     private INodeGuard? GuardOf(CallRequest request) => request.Caller.Node is null ? guard : null;
 
     private async ValueTask<CallReply> WriteAsync(GroupActor group, CallRequest request, CancellationToken cancellation)
@@ -141,15 +141,15 @@ internal sealed class CallService(
         };
         WriteResult result = await (
             call.Form == WriteForm.Command
-                ? desk.Writes.WriteAsync(group, command, options, request.Caller, request.Hops, cancellation)
+                ? leaderRequests.Writes.WriteAsync(group, command, options, request.Caller, request.Hops, cancellation)
                 : group.WriteAsync(call.Form, command, options, cancellation, request.Hops)
         );
-        if (!result.Answer.IsEmpty && GuardOf(request) is { } judge)
+        if (!result.Answer.IsEmpty && GuardOf(request) is { } activeGuard)
         {
-            result = result with { Answer = judge.Release(request.Caller, result.Answer) };
+            result = result with { Answer = activeGuard.Release(request.Caller, result.Answer) };
         }
 
-        if (result.Answer.Length <= AnswerBytesMax)
+        if (result.Answer.Length <= ResultBytesMax)
         {
             return Done(WriteReply.Encode(result));
         }
@@ -157,7 +157,7 @@ internal sealed class CallService(
         // The write succeeded and a retry would return the same oversized result. Report that as final, and not as a
         // rejection, which would falsely mean that nothing happened.
         var write = new WriteId(default, options.Session, options.Sequence);
-        string text = $"It was carried out at index {result.Index}. {TooLong(result.Answer.Length)}";
+        string text = $"The command was applied at index {result.Index}. {TooLong(result.Answer.Length)}";
         return new CallReply(ReplyStatus.Unknown, new FailureReply(RejectReason.TooLarge, null, write, text).Encode());
     }
 
@@ -171,14 +171,14 @@ internal sealed class CallService(
         ReadOnlyMemory<byte>? query = null;
         if (call.Query is { } bytes)
         {
-            ReadOnlyMemory<byte> asked = bytes.ToArray();
-            query = GuardOf(request)?.AdmitQuery(request.Caller, asked) ?? asked;
+            ReadOnlyMemory<byte> copy = bytes.ToArray();
+            query = GuardOf(request)?.AdmitQuery(request.Caller, copy) ?? copy;
         }
 
         try
         {
             QueryResult result = await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
-            return result.Answer.Length <= AnswerBytesMax
+            return result.Answer.Length <= ResultBytesMax
                 ? Done(ReadReply.Encode(result)) with
                 {
                     ChangedNothing = true,
@@ -186,7 +186,7 @@ internal sealed class CallService(
                 : Failure(
                     ReplyStatus.Rejected,
                     RejectReason.TooLarge,
-                    $"{TooLong(result.Answer.Length)} Ask for less at a time."
+                    $"{TooLong(result.Answer.Length)} Request less data per query."
                 );
         }
         catch (QueryFailedException failed)
@@ -210,14 +210,14 @@ internal sealed class CallService(
         );
     }
 
-    private CallReply HandleTell(CallRequest request)
+    private CallReply HandleNotification(CallRequest request)
     {
-        if (request.Caller.Node is null || told is null)
+        if (request.Caller.Node is null || onNotification is null)
         {
-            return Malformed("what a node's program says");
+            return Malformed("an application notification from a node");
         }
 
-        told(request.Body.ToArray());
+        onNotification(request.Body.ToArray());
         return Done(default);
     }
 
@@ -225,17 +225,18 @@ internal sealed class CallService(
     {
         if (!RemovedCall.TryRead(request.Body.Span, out RemovedCall call))
         {
-            return Malformed("word of a removal");
+            return Malformed("a removal notification");
         }
 
         // Trust only members: a client may change the membership, but a leader then sends the notification. A member
-        // that joined without this node's knowledge is not trusted; the node then discovers its removal on its own.
+        // that joined without this node's knowledge is not trusted; this node then discovers the removal by querying
+        // other members.
         if (request.Caller.Node is not { } caller || !group.View.Membership.Contains(caller))
         {
             return Failure(
                 ReplyStatus.Rejected,
                 RejectReason.Malformed,
-                $"{runtime.Identity.Node} believes only members of {group.Id} that it was removed."
+                $"{runtime.Identity.Node} accepts removal notifications only from members of {group.Id}."
             );
         }
 
@@ -251,11 +252,13 @@ internal sealed class CallService(
     {
         if (!TransferCall.TryRead(request.Body.Span, out TransferCall call))
         {
-            return Malformed("a transfer");
+            return Malformed("a leadership transfer request");
         }
 
         return Done(
-            WriteReply.Encode(await desk.TransferAsync(group, call, request.Remaining, request.Hops, cancellation))
+            WriteReply.Encode(
+                await leaderRequests.TransferAsync(group, call, request.Remaining, request.Hops, cancellation)
+            )
         );
     }
 
@@ -265,12 +268,12 @@ internal sealed class CallService(
             {
                 ChangedNothing = true,
             }
-            : Malformed("a node's question for a snapshot");
+            : Malformed("a snapshot lookup from a node");
 
     private static async ValueTask<CallReply> RenewSnapshotAsync(GroupActor group, CallRequest request) =>
         request.Caller.Node is not null && SnapshotPlace.TryRead(request.Body.Span, out SnapshotPlace held)
             ? Done((await group.RenewSnapshotAsync(held.Last.Index)).Encode())
-            : Malformed("a node's wish for a newer snapshot");
+            : Malformed("a node's request for a newer snapshot");
 
     private async ValueTask<CallReply> ListGroupsAsync(
         GroupActor group,
@@ -282,13 +285,13 @@ internal sealed class CallService(
             {
                 ChangedNothing = true,
             }
-            : Malformed("a node's question for the groups");
+            : Malformed("a node's request to list groups");
 
     private static async ValueTask<CallReply> OfferSnapshotAsync(GroupActor group, CallRequest request)
     {
         if (request.Caller.Node is not { } caller || !SnapshotPlace.TryRead(request.Body.Span, out SnapshotPlace held))
         {
-            return Malformed("a node's wish for a snapshot");
+            return Malformed("a node's request for a snapshot offer");
         }
 
         return await group.OfferSnapshotAsync(caller, held)
@@ -296,17 +299,21 @@ internal sealed class CallService(
             : Failure(
                 ReplyStatus.Rejected,
                 RejectReason.Malformed,
-                $"The snapshot {held.Last} isn't offered to {caller} by {group.Id}'s leader."
+                $"The leader of {group.Id} cannot offer snapshot {held.Last} to {caller}."
             );
     }
 
     private static CallReply Done(ReadOnlyMemory<byte> body) => new(ReplyStatus.Done, body);
 
     private static string TooLong(int bytes) =>
-        $"The state machine's answer has {bytes} bytes; a call carries up to {AnswerBytesMax}.";
+        $"The state machine's result is {bytes} bytes, but a response can contain at most {ResultBytesMax} bytes.";
 
-    private static CallReply Malformed(string what) =>
-        Failure(ReplyStatus.Rejected, RejectReason.Malformed, $"The body is not {what} that this version knows.");
+    private static CallReply Malformed(string expected) =>
+        Failure(
+            ReplyStatus.Rejected,
+            RejectReason.Malformed,
+            $"The request body is not {expected} in a format that this version knows."
+        );
 
     private static CallReply Failure(ushort status, RejectReason reason, string text, NodeId? leader = null) =>
         new(status, new FailureReply(reason, leader, default, text).Encode());

@@ -6,9 +6,9 @@ namespace Graft;
 
 /// <summary>Forwards writes to the leader and reports their outcome.</summary>
 /// <remarks>
-/// A write may be resent only if it cannot have been received, or if it carries a session sequence number that makes it
-/// take effect at most once (bug museum, I01). The caller's own session is used if there is one; otherwise the write
-/// gets a number from this node's session.
+/// A write may be resent only if no earlier attempt can have been received, or if a session sequence number guarantees
+/// at-most-once execution (docs/internals/museum.md, I01). The caller's own session is used if there is one; otherwise
+/// the write gets a sequence number from this node's session.
 /// </remarks>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="self">This node.</param>
@@ -18,12 +18,12 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
     private static readonly TimeSpan SessionLifetime = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    // This node's sessions, one for each group that it forwards writes to.
+    // This node's sessions, one for each group with forwarded writes.
     private readonly ConcurrentDictionary<GroupId, WriteSession> _sessions = new();
 
-    /// <summary>Sends a write to the leader, retrying until its outcome is known or its deadline passes.</summary>
+    /// <summary>Sends a write to the leader, retrying until the outcome is known or the deadline passes.</summary>
     /// <param name="group">The group, which supplies the current leader for each attempt.</param>
-    /// <param name="write">The write. The forwarder takes over the actor's reference to it.</param>
+    /// <param name="write">The write. The forwarder takes over the group actor's reference.</param>
     internal async Task ForwardAsync(GroupActor group, PendingWrite write)
     {
         WriteSession session = _sessions.GetOrAdd(
@@ -34,7 +34,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         bool isOurs = options.Session == 0 && write.Form == WriteForm.Command && !Planted.ForwardsWithoutNumber;
         bool isPassed = true;
         bool isUnresolved = true;
-        var fate = new WriteFate($"Nobody was known to lead {group.Id}.", write.IsInDoubt);
+        var fate = new WriteFate($"No leader of {group.Id} was known.", write.IsInDoubt);
         try
         {
             while (!write.IsEnded && !group.IsStopped && clock.Now < write.Deadline)
@@ -45,16 +45,16 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     return;
                 }
 
-                if (group.OutageError is { } hopeless && !fate.MayBeDone)
+                if (group.OutageError is { } outage && !fate.MayBeDone)
                 {
-                    write.TryFail(hopeless);
+                    write.TryFail(outage);
                     return;
                 }
 
-                CancellationToken reign = group.Reign;
+                CancellationToken leaderChanged = group.Reign;
                 if (group.View.Leader is not { } leader)
                 {
-                    await clock.Time.PauseAsync(Pause, reign);
+                    await clock.Time.PauseAsync(Pause, leaderChanged);
                     continue;
                 }
 
@@ -70,14 +70,14 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                 if (isOurs && options.Session == 0)
                 {
                     await session.OpenAsync(
-                        () => OpenSessionAsync(group, leader, write.Deadline, reign),
+                        () => OpenSessionAsync(group, leader, write.Deadline, leaderChanged),
                         WaitTime.Clamp(write.Deadline - clock.Now),
                         clock.Time,
                         CancellationToken.None
                     );
                     if (!session.TryNumber(write.Options, out WriteOptions numbered))
                     {
-                        await clock.Time.PauseAsync(Pause, reign);
+                        await clock.Time.PauseAsync(Pause, leaderChanged);
                         continue;
                     }
 
@@ -91,7 +91,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     call,
                     write.Hops,
                     write.Deadline,
-                    options.Session == 0 ? CancellationToken.None : reign
+                    options.Session == 0 ? CancellationToken.None : leaderChanged
                 );
                 if (attempt.Result is { } result)
                 {
@@ -100,7 +100,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     return;
                 }
 
-                GraftException? end = fate.Judge(
+                GraftException? error = fate.Judge(
                     attempt,
                     Planted.ForwardsWithoutNumber ? new WriteId(default, 1, 1) : NameOf(options)
                 );
@@ -115,16 +115,16 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     }
                 }
 
-                if (end is not null)
+                if (error is not null)
                 {
-                    isUnresolved = end is UnknownOutcomeException;
-                    write.TryFail(end);
+                    isUnresolved = error is UnknownOutcomeException;
+                    write.TryFail(error);
                     return;
                 }
 
-                if (!reign.IsCancellationRequested)
+                if (!leaderChanged.IsCancellationRequested)
                 {
-                    await PauseAsync(group, attempt, write.Deadline, reign, CancellationToken.None);
+                    await PauseAsync(group, attempt, write.Deadline, leaderChanged, CancellationToken.None);
                 }
             }
 
@@ -137,7 +137,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         {
             write.TryFail(
                 new UnknownOutcomeException(
-                    $"Passing the command on ended in the middle. {bug.Message}",
+                    $"Forwarding the command to the leader failed unexpectedly. The outcome is unknown. {bug.Message}",
                     NameOf(options)
                 )
             );
@@ -180,24 +180,24 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
     )
     {
         Instant deadline = clock.Now + timeout;
-        var fate = new WriteFate($"Nobody was known to lead {group.Id}.");
+        var fate = new WriteFate($"No leader of {group.Id} was known.");
         while (!group.IsStopped && clock.Now < deadline)
         {
-            if ((group.WhyRemoved ?? group.OutageError) is { } vain && !fate.MayBeDone)
+            if ((group.WhyRemoved ?? group.OutageError) is { } rejection && !fate.MayBeDone)
             {
-                throw vain;
+                throw rejection;
             }
 
-            CancellationToken reign = group.Reign;
+            CancellationToken leaderChanged = group.Reign;
             WriteAttempt attempt = await CallOnceAsync(group, method, body, own, deadline, hops, cancellation);
             if (attempt.Result is { } result)
             {
                 return result;
             }
 
-            if (fate.Judge(attempt, default) is { } end)
+            if (fate.Judge(attempt, default) is { } error)
             {
-                throw end;
+                throw error;
             }
 
             if (hops >= CallService.HopsMax || (hops > 0 && attempt.Reason == RejectReason.NoLeader))
@@ -206,31 +206,31 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                 break;
             }
 
-            await PauseAsync(group, attempt, deadline, reign, cancellation);
+            await PauseAsync(group, attempt, deadline, leaderChanged, cancellation);
         }
 
         throw fate.GiveUp(group.Id, default);
     }
 
-    // The pause ends early on a leader change, which is what most retries are waiting for.
+    // The pause ends early on a leader change, because most retries are waiting for a new leader.
     private async Task PauseAsync(
         GroupActor group,
         WriteAttempt attempt,
         Instant deadline,
-        CancellationToken reign,
+        CancellationToken leaderChanged,
         CancellationToken cancellation
     )
     {
         DoubtLeader(group, attempt);
         TimeSpan pause = attempt.RetryAfter > Pause ? attempt.RetryAfter : Pause;
         TimeSpan left = deadline - clock.Now;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(reign, cancellation);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(leaderChanged, cancellation);
         await clock.Time.PauseAsync(WaitTime.Clamp(pause < left ? pause : left), either.Token);
         cancellation.ThrowIfCancellationRequested();
     }
 
-    // A quiesced group expects no heartbeats. If the group has stopped on the leader while that node stays up, its
-    // followers would stay quiesced forever.
+    // A quiesced group expects no heartbeats. If the group has stopped on the leader while that node stays up, the
+    // followers would stay quiesced forever, so wake the group.
     private static void DoubtLeader(GroupActor group, WriteAttempt attempt)
     {
         if (attempt.Reason == RejectReason.Stopping)
@@ -250,12 +250,12 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
     )
     {
         TimeSpan left = WaitTime.Clamp(deadline - clock.Now);
-        CancellationToken reign = group.Reign;
+        CancellationToken leaderChanged = group.Reign;
         if (group.View.Leader is { } leader && leader != self && hops < CallService.HopsMax)
         {
-            bool isQuestion = method is CallMethod.ListMembers or CallMethod.PlanMembers;
-            return isQuestion
-                ? await QuestionAsync(leader)
+            bool isQuery = method is CallMethod.ListMembers or CallMethod.PlanMembers;
+            return isQuery
+                ? await QueryAsync(leader)
                 : await WriteAttempt.OfAsync(
                     leader.ToString(),
                     endpoint.CallAsync(leader, method, group.Id, body, left, checked((byte)(hops + 1)), cancellation)
@@ -265,7 +265,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         if (group.View.Role != Role.Leader)
         {
             return WriteAttempt.Refused(
-                new RejectedException(RejectReason.NoLeader, $"{self} knows of nobody that leads {group.Id}.")
+                new RejectedException(RejectReason.NoLeader, $"{self} knows of no leader of {group.Id}.")
             );
         }
 
@@ -273,26 +273,26 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         {
             return WriteAttempt.Done(await own(left));
         }
-        catch (RejectedException refused)
+        catch (RejectedException rejection)
         {
-            return WriteAttempt.Refused(refused);
+            return WriteAttempt.Refused(rejection);
         }
 
-        // An unanswered query has no effect, so it can be retried on the next leader.
-        async ValueTask<WriteAttempt> QuestionAsync(NodeId asked)
+        // A query has no side effects, so a query without a response can be retried on the next leader.
+        async ValueTask<WriteAttempt> QueryAsync(NodeId target)
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(reign, cancellation);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(leaderChanged, cancellation);
             try
             {
-                WriteAttempt answer = await WriteAttempt.OfAsync(
-                    asked.ToString(),
-                    endpoint.CallAsync(asked, method, group.Id, body, left, checked((byte)(hops + 1)), either.Token)
+                WriteAttempt attempt = await WriteAttempt.OfAsync(
+                    target.ToString(),
+                    endpoint.CallAsync(target, method, group.Id, body, left, checked((byte)(hops + 1)), either.Token)
                 );
-                return answer.MayBeDone ? WriteAttempt.NotSent(answer.Text) : answer;
+                return attempt.MayBeDone ? WriteAttempt.NotSent(attempt.Text) : attempt;
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
-                return WriteAttempt.NotSent($"{asked} led no longer, and hadn't answered.");
+                return WriteAttempt.NotSent($"The leader changed or was lost before {target} responded.");
             }
         }
     }
@@ -311,13 +311,13 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         }
     }
 
-    /// <summary>Opens a session with a group through its leader.</summary>
+    /// <summary>Opens a session through the group's leader.</summary>
     /// <returns>The session ID, or null if that leader didn't open one.</returns>
     private async Task<ulong?> OpenSessionAsync(
         GroupActor group,
         NodeId leader,
         Instant deadline,
-        CancellationToken reign
+        CancellationToken leaderChanged
     )
     {
         byte[] lifetime = BitConverter.GetBytes(SessionLifetime.Ticks);
@@ -327,27 +327,27 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
             new WriteCall(WriteForm.OpenSession, default, lifetime),
             hops: 0,
             deadline,
-            reign
+            leaderChanged
         );
         DoubtLeader(group, attempt);
         return attempt.Result?.Index.Value;
     }
 
-    // A deposed leader that is cut off holds a write until its deadline. So cancel the call as soon as we learn of a
-    // new leader, and retry there.
+    // A deposed leader that is partitioned holds a write until the deadline. So cancel the call as soon as we learn of
+    // a new leader, and retry there.
     private async ValueTask<WriteAttempt> SendAsync(
         GroupId group,
         NodeId leader,
         WriteCall call,
         byte hops,
         Instant deadline,
-        CancellationToken reign
+        CancellationToken leaderChanged
     )
     {
         TimeSpan left = deadline - clock.Now;
         if (left <= TimeSpan.Zero)
         {
-            return WriteAttempt.NotSent("Its time was over.");
+            return WriteAttempt.NotSent("The request timed out before it could be sent.");
         }
 
         try
@@ -361,13 +361,13 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     call.Encode(),
                     WaitTime.Clamp(left),
                     checked((byte)(hops + 1)),
-                    reign
+                    leaderChanged
                 )
             );
         }
         catch (OperationCanceledException)
         {
-            return WriteAttempt.Abandoned($"{leader} led no longer, and hadn't answered.");
+            return WriteAttempt.Abandoned($"The leader changed or was lost before {leader} responded.");
         }
     }
 }

@@ -13,7 +13,8 @@ namespace Graft;
 /// <param name="clock">The node's clock.</param>
 internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, NodeClock clock)
 {
-    // The timeout for notifying a removed node. It is short, because the node can also discover its removal on its own.
+    // The timeout for notifying a removed node. A short timeout is enough, because the node can also discover the
+    // removal by querying other members.
     private static readonly TimeSpan NotifyTimeout = TimeSpan.FromSeconds(1);
 
     private const double TransferShare = 0.9;
@@ -27,8 +28,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     internal required WriteScheduler Writes { get; init; }
 
     /// <summary>
-    /// Whether a local group is removing a node and has not notified it yet. Until then, another group that has already
-    /// removed the node must not discard its address.
+    /// Whether a local group is removing a node and has not sent the removal notification yet. Until then, another
+    /// group that has already removed the node must not discard the node's address.
     /// </summary>
     internal bool IsRemoving(NodeId node)
     {
@@ -43,7 +44,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     /// <param name="method">One of the three membership methods of <see cref="CallMethod"/>.</param>
     /// <param name="body">The request body.</param>
     /// <param name="timeout">The overall timeout, or zero for the default.</param>
-    /// <param name="hops">The number of times the request was forwarded before it arrived here.</param>
+    /// <param name="hops">The number of times the request has already been forwarded.</param>
     /// <param name="cancellation">Cancels the request.</param>
     /// <exception cref="RejectedException">The request had no effect.</exception>
     /// <exception cref="UnknownOutcomeException">The request may have taken effect.</exception>
@@ -62,7 +63,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 : MembersRequest.TryRead(body.Span)
                     ?? throw new RejectedException(
                         RejectReason.Malformed,
-                        "The body is not a change of members that this version knows."
+                        "The request body is not a membership change in a format that this version knows."
                     );
         return forwarder.CallLeaderAsync(
             group,
@@ -85,7 +86,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     /// <param name="group">The group.</param>
     /// <param name="call">Specifies the new leader.</param>
     /// <param name="timeout">The overall timeout, or zero for the default.</param>
-    /// <param name="hops">The number of times the request was forwarded before it arrived here.</param>
+    /// <param name="hops">The number of times the request has already been forwarded.</param>
     /// <param name="cancellation">Cancels the request.</param>
     /// <returns>A <see cref="TransferReply"/>.</returns>
     /// <exception cref="RejectedException">The transfer was not started.</exception>
@@ -163,18 +164,20 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         }
 
         LogIndex index;
-        byte[] told;
+        byte[] notified;
         try
         {
-            // The plan's request names the configuration that was validated, so an intervening change makes it fail.
+            // The plan's request specifies the configuration that was validated, so the request fails if another change
+            // came first.
             index = await DoAsync(group, plan.Request)
                 .WaitAsync(WaitTime.Clamp(deadline - clock.Now), clock.Time, CancellationToken.None);
-            told = await NotifyRemovedAsync(group, removed, request.StopRemoved, index, deadline - clock.Now);
+            notified = await NotifyRemovedAsync(group, removed, request.StopRemoved, index, deadline - clock.Now);
         }
         catch (TimeoutException)
         {
             throw new UnknownOutcomeException(
-                $"The change \"{request.Change}\" was begun and wasn't done within {left.TotalSeconds:0.#} s; it may yet be.",
+                $"The membership change \"{request.Change}\" was started but did not complete within "
+                    + $"{left.TotalSeconds:0.#} s. The change may still complete.",
                 default
             );
         }
@@ -187,16 +190,17 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         }
 
         Array.ForEach(removed, node => _ = ForgetAsync(group, node));
-        return new WriteResult(index, told);
+        return new WriteResult(index, notified);
     }
 
-    // A wait with a timeout completes wherever its task does. This wrapper's task completes on our context, not on the
-    // thread that completes the source.
+    // A task returned by WaitAsync completes on the same thread as the task being awaited. This async wrapper makes
+    // that happen on the node's scheduling context, not on the thread that completes the change.
     private static async Task<LogIndex> DoAsync(GroupActor group, MembersRequest request) =>
         await group.ChangeMembersAsync(request);
 
-    // Otherwise the old leader would serve until the change commits and then leave the others to an election. So
-    // transfer leadership first, and let the new leader make the change.
+    // The change takes away the leader's vote, so transfer leadership first and let the new leader make the change.
+    // Otherwise the old leader would serve until the change commits, and the others would then have to hold an
+    // election.
     private static async Task HandOverAsync(GroupActor group, MembersPlan plan, NodeId successor, TimeSpan left)
     {
         TransferResult result;
@@ -207,10 +211,10 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 left < group.ElectionTimeout * 2 ? WaitTime.Clamp(left) : group.ElectionTimeout * 2
             );
         }
-        catch (RejectedException refused) when (refused.Reason == RejectReason.Malformed)
+        catch (RejectedException rejection) when (rejection.Reason == RejectReason.Malformed)
         {
-            // Something changed since the plan was made, and planning again will show what. A forced change proceeds
-            // without the transfer.
+            // Something changed since the plan was made, and planning again will report the cause. A forced change
+            // proceeds without the transfer.
             if (plan.Request.Force)
             {
                 return;
@@ -218,7 +222,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
             throw new MembershipRefusedException(
                 MembershipRefusal.TransferInProgress,
-                $"{refused.Message} Nothing was changed.",
+                $"{rejection.Message} Nothing was changed.",
                 plan.Now.Index,
                 group.View.Leader
             );
@@ -228,7 +232,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         {
             throw new RejectedException(
                 RejectReason.NotLeader,
-                $"Leadership was handed over; {group.View.Leader} makes the change.",
+                $"Leadership was transferred to {group.View.Leader}, which must make the change.",
                 group.View.Leader
             );
         }
@@ -237,7 +241,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         {
             throw new MembershipRefusedException(
                 MembershipRefusal.HandoverFailed,
-                $"The change \"{plan.Request.Change}\" takes the leader's vote, and leadership couldn't be handed to {successor} first ({result}); nothing was changed.",
+                $"The membership change \"{plan.Request.Change}\" removes the leader's vote, and leadership could "
+                    + $"not be transferred to {successor} first ({result}). Nothing was changed.",
                 plan.Now.Index,
                 group.View.Leader
             );
@@ -254,8 +259,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         TimeSpan left
     )
     {
-        TimeSpan patience = left / 2 < NotifyTimeout ? left / 2 : NotifyTimeout;
-        if (removed.Length == 0 || patience <= TimeSpan.Zero)
+        TimeSpan timeout = left / 2 < NotifyTimeout ? left / 2 : NotifyTimeout;
+        if (removed.Length == 0 || timeout <= TimeSpan.Zero)
         {
             return [];
         }
@@ -277,20 +282,20 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
             shallStop,
             [.. info.Addresses.Where(row => info.Membership.Contains(row.Node))]
         );
-        bool[] areTold = await ContextTasks.WhenAllAsync(
-            removed.Select(node => TryNotifyAsync(group.Id, node, call, patience))
+        bool[] areNotified = await ContextTasks.WhenAllAsync(
+            removed.Select(node => TryNotifyAsync(group.Id, node, call, timeout))
         );
-        NodeId[] told = [.. removed.Where((_, i) => areTold[i])];
-        byte[] answer = new byte[told.Length * sizeof(ulong)];
-        for (int i = 0; i < told.Length; i++)
+        NodeId[] notified = [.. removed.Where((_, i) => areNotified[i])];
+        byte[] result = new byte[notified.Length * sizeof(ulong)];
+        for (int i = 0; i < notified.Length; i++)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(answer.AsSpan(i * sizeof(ulong)), told[i].Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(result.AsSpan(i * sizeof(ulong)), notified[i].Value);
         }
 
-        return answer;
+        return result;
     }
 
-    private async Task<bool> TryNotifyAsync(GroupId group, NodeId node, RemovedCall call, TimeSpan patience)
+    private async Task<bool> TryNotifyAsync(GroupId group, NodeId node, RemovedCall call, TimeSpan timeout)
     {
         try
         {
@@ -299,7 +304,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 CallMethod.Removed,
                 group,
                 call.Encode(),
-                patience,
+                timeout,
                 hops: 0,
                 CancellationToken.None
             );
@@ -311,7 +316,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         }
     }
 
-    // Removes the node's address. If this write is lost, some node merely keeps trying to reach it.
+    // Removes the node's address. If this write is lost, the only effect is that some node keeps trying to connect to
+    // that address.
     private async Task ForgetAsync(GroupActor group, NodeId node)
     {
         try
@@ -325,7 +331,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     // leader start over.
     private static async Task AnnounceAsync(GroupActor group, NodeId node, string address, TimeSpan left)
     {
-        // Not the leadership token: a leader that has just been elected has none yet.
+        // Use Reign rather than LeadershipToken, which a newly elected leader doesn't have yet.
         CancellationToken leadership = group.Reign;
         leadership = group.View.Role == Role.Leader ? leadership : new CancellationToken(canceled: true);
         try
@@ -341,7 +347,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         {
             throw new RejectedException(
                 RejectReason.NotLeader,
-                $"The leader of {group.Id} was deposed before the change was begun.",
+                $"The leader of {group.Id} lost leadership before the membership change was started.",
                 group.View.Leader
             );
         }

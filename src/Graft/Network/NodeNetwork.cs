@@ -17,10 +17,10 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private readonly SnapshotDownloads _downloads;
     private readonly ConcurrentQueue<WireMessage> _messages = new();
     private readonly PeerAddresses _addresses = new();
-    private readonly ConcurrentDictionary<NodeId, Epoch> _earlier = new();
+    private readonly ConcurrentDictionary<NodeId, Epoch> _earlierEpochs = new();
     private readonly Action<Exception> _faulted;
     private readonly INodeGuard? _guard;
-    private readonly StartupHandshakeGate _firstHellos;
+    private readonly StartupHandshakeGate _startupGate;
     private readonly AddressConflicts _conflicts;
     private readonly ulong _start;
     private readonly SortedDictionary<NodeId, TimeSpan> _timeouts = [];
@@ -46,7 +46,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
             new SnapshotSearch(_endpoint, options.Node, runtime.Clock),
             AddressOf
         );
-        _firstHellos = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
+        _startupGate = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
         _conflicts = new AddressConflicts(runtime.Clock.Time);
         runtime.EpochRisen = OnEpochRisen;
     }
@@ -69,7 +69,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         _announcedEpoch = Epoch.Value;
         await _endpoint.StartAsync(cancellation);
         SortedSet<NodeId> voters = FindVoters();
-        _firstHellos.Await(voters);
+        _startupGate.Await(voters);
         LinkVoters();
         if (voters.Count > 0)
         {
@@ -81,11 +81,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     /// Completes when the reachable voters have checked this node's directory for staleness. Until then the node sends
     /// no votes or acknowledgements.
     /// </summary>
-    internal Task HandshakesDoneAsync() => _firstHellos.Ended;
+    internal Task HandshakesDoneAsync() => _startupGate.Ended;
 
     /// <summary>
-    /// Creates a link to each voter of this node's groups that has none yet. Through it the voters learn how far this
-    /// node's log extends, and remember that after this process exits.
+    /// Creates a link to each voter of this node's groups that has none yet. Through these links the voters learn how
+    /// far this node's log extends, and remember that after this process exits.
     /// </summary>
     internal void LinkVoters()
     {
@@ -120,7 +120,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private async Task ExpireHandshakesAsync()
     {
         await Task.Delay(_options.ElectionTimeout, _runtime.Clock.Time, CancellationToken.None);
-        _firstHellos.OnTimeout();
+        _startupGate.OnTimeout();
     }
 
     private PeerLink LinkTo(NodeId node) => _endpoint.FindPeer(node) ?? _endpoint.Peer(node, AddressOf(node));
@@ -147,7 +147,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         }
     }
 
-    // Update only an existing link. Otherwise anyone who announced a node ID could make us dial it forever.
+    // Update only an existing link. Otherwise anyone who announced a node ID could make us dial that node forever.
     private void Redirect(NodeId node)
     {
         if (_addresses.Find(node) is { } address)
@@ -156,7 +156,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         }
     }
 
-    /// <summary>Stops contacting a node, unless it announces its address again.</summary>
+    /// <summary>Stops contacting a node until its address is announced again.</summary>
     internal void Forget(NodeId node)
     {
         _addresses.Forget(node);
@@ -182,7 +182,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
     bool IPeers.Send(GroupId group, in Message message, ReadOnlySpan<StoredEntry> entries)
     {
-        if (_firstHellos.TryHold(group, message))
+        if (_startupGate.TryHold(group, message))
         {
             return entries.IsEmpty;
         }
@@ -239,7 +239,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     LinkStatus? IPeers.LinkOf(NodeId node) => _endpoint.FindPeer(node)?.Status;
 
     Incarnation IPeers.IncarnationOf(NodeId node) =>
-        _endpoint.TryGetHeard(node, out long _, out Incarnation life) ? life : Incarnation.Unknown;
+        _endpoint.TryGetHeard(node, out long _, out Incarnation incarnation) ? incarnation : Incarnation.Unknown;
 
     void IPeers.AbandonSnapshot(GroupId group, EntryId last) => _downloads.Abandon(group, last);
 
@@ -258,12 +258,13 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
                 RefusalCode.OtherCluster,
                 hello.Cluster.Value,
                 Cluster.Value,
-                $"Only members connect as peers; this node belongs to {Cluster}."
+                $"Only cluster members can connect as peers. The target node belongs to cluster {Cluster}."
             )
         : ValidateEpoch(hello);
 
-    // Every survivor named in a recovery was moved to the new epoch before its start, and reports that epoch. Other
-    // nodes must be refused: a pre-recovery majority that saw a group's new term would respond with a higher one.
+    // Every survivor listed in a recovery was moved to the new epoch before being restarted, and reports that epoch.
+    // Other nodes must be rejected: a pre-recovery majority that saw a group's new term would respond with a higher
+    // one.
     private HelloRefusal? ValidateEpoch(Hello hello)
     {
         if (hello.Node is not { } node)
@@ -278,8 +279,10 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
                 RefusalCode.OtherEpoch,
                 hello.Epoch.Value,
                 held.Value,
-                $"Cluster {Cluster} was recovered from a lost quorum: you are of epoch {hello.Epoch}, this node of {held}. Wipe your data directory and join anew; "
-                    + "or, if you were named at the recovery, have your directory follow it first."
+                $"Cluster {Cluster} was recovered from quorum loss. The connecting node is in epoch {hello.Epoch}, "
+                    + $"but the target node is in epoch {held}. Wipe the connecting node's data directory and join "
+                    + "as a new node. If that node was listed as a survivor in the recovery, apply the recovery to "
+                    + "its directory instead."
             );
         }
 
@@ -291,24 +294,24 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         return null;
     }
 
-    // A node of an earlier epoch may connect if it shares another group with this node, but is excluded from the groups
+    // A node of an earlier epoch that shares another group with this node may connect, but is excluded from the groups
     // that were recovered without it.
-    private void RecordEpoch(NodeId node, Epoch said)
+    private void RecordEpoch(NodeId node, Epoch peerEpoch)
     {
-        if (_runtime.Epoch.Excludes(said))
+        if (_runtime.Epoch.Excludes(peerEpoch))
         {
-            _earlier[node] = said;
+            _earlierEpochs[node] = peerEpoch;
         }
-        else if (!_earlier.IsEmpty)
+        else if (!_earlierEpochs.IsEmpty)
         {
-            _earlier.TryRemove(node, out _);
+            _earlierEpochs.TryRemove(node, out _);
         }
     }
 
     private bool IsExcluded(GroupActor group, NodeId node) =>
-        !_earlier.IsEmpty
-        && _earlier.TryGetValue(node, out Epoch said)
-        && group.Epoch.Excludes(said)
+        !_earlierEpochs.IsEmpty
+        && _earlierEpochs.TryGetValue(node, out Epoch peerEpoch)
+        && group.Epoch.Excludes(peerEpoch)
         && !group.View.Membership.Contains(node);
 
     void IEndpointHost.PeerRefused(NodeId node, HelloRefusal refusal)
@@ -321,7 +324,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
         if (refusal.Code is RefusalCode.OlderLog or RefusalCode.EarlierLife)
         {
-            _firstHellos.Close();
+            _startupGate.Close();
             _runtime.Supersede(new OutdatedDirectoryException(node, refusal.Text));
             return;
         }
@@ -353,24 +356,24 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     {
         _conflicts.End(node);
         RecordTimeout(node, welcome.ElectionTimeout);
-        _firstHellos.OnResponded(node);
+        _startupGate.OnResponded(node);
         _runtime.Events?.LinkUp(node);
         RecordAdvertised(node, welcome.Advertised);
     }
 
     // Record the timeout before sending anything to the node, because a lease may be based on its responses. Null
-    // removes a node that is no longer a member.
+    // removes the entry of a former member.
     private void RecordTimeout(NodeId node, TimeSpan? timeout)
     {
         lock (_timeouts)
         {
-            if (timeout is not { } said)
+            if (timeout is not { } value)
             {
                 _timeouts.Remove(node);
             }
-            else if (said > TimeSpan.Zero)
+            else if (value > TimeSpan.Zero)
             {
-                _timeouts[node] = said;
+                _timeouts[node] = value;
             }
 
             Volatile.Write(ref _shortestTimeout, _timeouts.Count == 0 ? long.MaxValue : _timeouts.Values.Min().Ticks);
@@ -407,7 +410,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
             _runtime.Events?.SnapshotSent(group, last, asker);
             return source;
         }
-        catch (Exception absent) when (absent is SnapshotException or DiskException)
+        catch (Exception exception) when (exception is SnapshotException or DiskException)
         {
             pin.Dispose();
             return null;
@@ -430,7 +433,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
         if (what is { Kind: NetworkEventKind.LinkFailed, Node: { } node })
         {
-            _firstHellos.OnResponded(node);
+            _startupGate.OnResponded(node);
             _addresses.Miss(node, what.Remote);
             if (_addresses.Find(node) is { } next)
             {
@@ -441,7 +444,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
     void IEndpointHost.Faulted(Exception exception) => _faulted(exception);
 
-    /// <summary>Shuts down the network. The first call does the work, and later calls wait for it.</summary>
+    /// <summary>Shuts down the network. Later calls wait for the first call to finish.</summary>
     public async ValueTask DisposeAsync()
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -465,7 +468,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
     private async Task CloseAsync()
     {
-        _firstHellos.Close();
+        _startupGate.Close();
         await _downloads.EndAsync();
         await _endpoint.DisposeAsync();
     }
@@ -482,10 +485,10 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private async Task QueryAppliedAsync(
         GroupId group,
         IReadOnlyList<NodeId> nodes,
-        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told
+        Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> onResults
     )
     {
-        (NodeId Node, LogIndex Applied)?[] answers = await ContextTasks.WhenAllAsync(
+        (NodeId Node, LogIndex Applied)?[] results = await ContextTasks.WhenAllAsync(
             nodes.Select(async node =>
             {
                 try
@@ -509,6 +512,6 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
                 }
             })
         );
-        told([.. answers.OfType<(NodeId, LogIndex)>()]);
+        onResults([.. results.OfType<(NodeId, LogIndex)>()]);
     }
 }

@@ -8,14 +8,14 @@ namespace Graft;
 /// themselves.
 /// </summary>
 /// <remarks>
-/// Either address may be stale: a restart replays old addresses from the log, and a node may have moved since it last
-/// advertised. The advertised address is tried first. If there is no response, attempts alternate between the two.
-/// Thread-safe.
+/// Either address may be stale: a restart replays old addresses from the log, and a node may have moved since last
+/// advertising an address. The advertised address is tried first. If there is no response, attempts alternate between
+/// the two. Thread-safe.
 /// </remarks>
 internal sealed class PeerAddresses
 {
-    // Limits the addresses of non-members to more than any cluster has members. Addresses from the log are bounded by
-    // the log.
+    // Limits the number of advertised addresses kept for non-members. The limit is larger than any cluster. Addresses
+    // from the log are bounded by the log.
     private const int NonMembersMax = 4096;
 
     private readonly Lock _gate = new();
@@ -31,9 +31,9 @@ internal sealed class PeerAddresses
         lock (_gate)
         {
             bool isLogged = _logged.TryGetValue(node, out NodeAddress logged);
-            bool hasSaid = _advertised.TryGetValue(node, out NodeAddress said);
-            bool isMissed = isLogged && hasSaid && _missed.GetValueOrDefault(node) == said.ToString();
-            return hasSaid && !isMissed ? said
+            bool isAdvertised = _advertised.TryGetValue(node, out NodeAddress advertised);
+            bool isMissed = isLogged && isAdvertised && _missed.GetValueOrDefault(node) == advertised.ToString();
+            return isAdvertised && !isMissed ? advertised
                 : isLogged ? logged
                 : null;
         }
@@ -73,7 +73,7 @@ internal sealed class PeerAddresses
         }
     }
 
-    /// <summary>Discards a node's addresses, until it advertises one again.</summary>
+    /// <summary>Discards a node's addresses, until the node advertises one again.</summary>
     internal void Forget(NodeId node)
     {
         lock (_gate)

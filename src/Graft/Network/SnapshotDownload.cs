@@ -4,7 +4,7 @@ using Graft.Storage;
 
 namespace Graft;
 
-/// <summary>Downloads a snapshot into the store from any node that holds it, resuming after interruptions.</summary>
+/// <summary>Downloads a snapshot into the store from any node that has a copy, resuming after interruptions.</summary>
 internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
 {
     // Attempts per holder.
@@ -51,7 +51,7 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
         return receipt.IsAccepted;
     }
 
-    /// <summary>Fetches the snapshot until it is complete or all attempts have failed.</summary>
+    /// <summary>Fetches the snapshot until the file is complete or all attempts have failed.</summary>
     /// <param name="fetcher">Transfers the bytes.</param>
     /// <param name="search">Finds other nodes that hold the snapshot, or null to use only the offering node.</param>
     /// <param name="leader">The node that offers the snapshot.</param>
@@ -72,14 +72,14 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
                 : await search.FindAsync(_group.Id, _snapshot, leader, _abandoned.Token);
             if (holders.Count == 0)
             {
-                // The leader's new offer cancels this download. If that offer is lost, the leader repeats it and finds
-                // that nothing is being fetched.
+                // The leader is about to offer another snapshot, which cancels this download. If that offer is lost,
+                // the leader sends the offer again and finds that nothing is being fetched.
                 await Task.Delay(OfferTimeout, time, _abandoned.Token);
             }
 
             if (_snapshot.Bytes > 0)
             {
-                // Reuse the data left by an earlier attempt, regardless of its source.
+                // Reuse the data left by an earlier attempt, whichever node sent the data.
                 _receiver = _store.OpenReceive(_group.Id, _snapshot);
             }
 
@@ -101,25 +101,25 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
                 _group.SnapshotFetchFailed(Last);
             }
         }
-        catch (SnapshotException unfit)
+        catch (SnapshotException exception)
         {
             _group.SnapshotFetchFailed(Last);
-            _group.ReportNotice($"The snapshot {Last} couldn't be received: {unfit.Message}");
+            _group.ReportNotice($"Failed to receive snapshot {Last}: {exception.Message}");
         }
         catch (StorageFailedException failure)
         {
             _group.StorageFailed(failure);
         }
 #pragma warning disable CA1031 // Only the next download and shutdown await this task, so report failures to the core.
-        catch (Exception other)
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
             _group.SnapshotFetchFailed(Last);
-            _group.ReportNotice($"The snapshot {Last} couldn't be fetched: {other.Message}");
+            _group.ReportNotice($"Failed to fetch snapshot {Last}: {exception.Message}");
         }
     }
 
-    // Any holder can resume where it or another holder left off. If a holder delivers nothing, move on to the next.
+    // The transfer can resume from the same offset with any holder. If a holder delivers nothing, move on to the next.
     private async Task<bool> IsFetchedAsync(
         SnapshotFetcher fetcher,
         IReadOnlyList<NodeId> holders,
@@ -139,11 +139,11 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
                     return true;
                 }
 
-                // Count a file that is rejected after a complete transfer as a failure, so that it isn't fetched
-                // endlessly.
-                bool isGoingOn =
+                // Count a file that is rejected after a complete transfer as a failure. Otherwise the download would
+                // repeat endlessly.
+                bool hasProgressed =
                     fetch is { Outcome: SnapshotFetchOutcome.Lost or SnapshotFetchOutcome.Stalled, ReceivedBytes: > 0 };
-                failures += isGoingOn ? 0 : 1;
+                failures += hasProgressed ? 0 : 1;
             }
             else
             {
@@ -156,7 +156,9 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
         return false;
     }
 
-    /// <summary>Cancels the download. Does nothing if it has already finished, which the caller cannot know.</summary>
+    /// <summary>
+    /// Cancels the download. Does nothing if the download has already finished, which the caller cannot know.
+    /// </summary>
     /// <param name="isReported">
     /// Whether to report the failure to the group. A core that abandoned the download itself expects no report.
     /// </param>

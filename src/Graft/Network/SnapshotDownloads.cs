@@ -7,9 +7,9 @@ namespace Graft;
 /// <remarks>
 /// There are two kinds. A leader offers a snapshot to a node whose log is behind, and a node whose state has diverged
 /// or is stuck at an entry fetches another member's state. An offered snapshot ends after everything that the node has,
-/// so it also repairs the state and takes priority. A download that is displaced by another is reported to its group as
-/// failed, and the group retries. Only the core's own <see cref="Abandon"/> is not reported, because the core expects
-/// no response.
+/// and so also repairs the state and takes priority. A download that is displaced by another is reported to the group
+/// as failed, and the group retries. Only the core's own <see cref="Abandon"/> is not reported, because the core
+/// expects no response.
 /// </remarks>
 /// <param name="runtime">The node.</param>
 /// <param name="fetcher">Transfers the bytes.</param>
@@ -22,7 +22,7 @@ internal sealed class SnapshotDownloads(
     Func<NodeId, NodeAddress?> address
 )
 {
-    // Taking a snapshot takes at least this long.
+    // The pause between attempts to fetch a state. The holder needs at least this long to take a snapshot.
     private static readonly TimeSpan StatePause = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
@@ -39,8 +39,8 @@ internal sealed class SnapshotDownloads(
     {
         try
         {
-            // Ask one holder at a time, and stay with it while it takes its snapshot. Otherwise every holder would take
-            // one.
+            // Query one holder at a time, and keep polling that holder until the snapshot is ready. Otherwise every
+            // holder would take a snapshot.
             for (int failures = 0; await group.LacksStateAsync(); )
             {
                 NodeId holder = holders[failures % holders.Count];
@@ -105,7 +105,8 @@ internal sealed class SnapshotDownloads(
         }
     }
 
-    // Returns false if an offered snapshot is being downloaded, because a state fetch must wait for it.
+    // Returns false for a state fetch while an offered snapshot is being downloaded, because the offered snapshot has
+    // priority.
     private bool TryBegin(GroupActor group, Snapshot snapshot, NodeId from, bool isOffered, out Task running)
     {
         lock (_gate)

@@ -6,16 +6,17 @@ namespace Graft;
 
 /// <summary>Finds a snapshot on a node other than the leader, which is busy with the group's writes.</summary>
 /// <remarks>
-/// Each member takes snapshots based on its own log, so it rarely has exactly the one that the leader offers, but often
+/// Members take snapshots independently, so a member rarely has exactly the snapshot that the leader offers, but often
 /// has a newer one. Only a snapshot offered by the leader is ever installed. So the leader is asked to offer the newer
-/// one instead, which it does if its log contains that snapshot's last entry (<see cref="RaftCore.OfferInstead"/>).
+/// snapshot instead, and agrees if the leader's log contains that snapshot's last entry
+/// (<see cref="RaftCore.OfferInstead"/>).
 /// </remarks>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="self">This node.</param>
 /// <param name="clock">The node's clock.</param>
 internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock clock)
 {
-    // Long enough for a node to replace a corrupt snapshot with a new one.
+    // How long a holder is avoided after a failed download. Long enough to replace a corrupt snapshot with a new one.
     private static readonly TimeSpan Distrust = TimeSpan.FromMinutes(2);
 
     // An unavailable member delays the search by this long. Any state worth searching for takes longer to transfer.
@@ -24,8 +25,8 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
     private readonly ConcurrentDictionary<(GroupId Group, NodeId Node), Instant> _distrusted = new();
 
     /// <summary>
-    /// Avoids holders for a while that claimed to have a snapshot but failed to deliver it. Asking them again
-    /// immediately would loop forever.
+    /// Temporarily avoids holders that claimed to have a snapshot but failed to deliver. Retrying them immediately
+    /// would loop forever.
     /// </summary>
     internal void RecordFailed(GroupId group, IReadOnlyList<NodeId> holders)
     {
@@ -61,11 +62,11 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
                 .Select(static member => member.Id)
                 .OrderBy(id => id.Value ^ self.Value),
         ];
-        byte[] question = new SnapshotPlace(offered.Last, offered.Bytes).Encode();
+        byte[] request = new SnapshotPlace(offered.Last, offered.Bytes).Encode();
         SnapshotPlace?[] held = await ContextTasks.WhenAllAsync(
             others
                 .Append(leader)
-                .Select(node => QueryAsync(CallMethod.FindSnapshot, node, group, question, cancellation))
+                .Select(node => QueryAsync(CallMethod.FindSnapshot, node, group, request, cancellation))
         );
         NodeId[] holders = [.. others.Where((_, i) => held[i]?.Last == offered.Last)];
         if (holders.Length > 0)
@@ -84,13 +85,16 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
                 : own is { } other && other.Last != offered.Last && await IsOfferedAsync(default);
         return isAnother ? [] : [leader];
 
-        // In the second case, the holder of the offered snapshot has gone, and the leader offers its own again.
+        // A default place asks the leader to offer its own snapshot again, because the holder of the offered snapshot
+        // has become unavailable.
         async Task<bool> IsOfferedAsync(SnapshotPlace place) =>
             await CallAsync(leader, CallMethod.OfferSnapshot, group, place.Encode(), cancellation) is not null;
     }
 
     /// <summary>Requests a snapshot that ends after the given entry from a member.</summary>
-    /// <returns>The member's newest snapshot, zeros while it is taking one, or null if it doesn't respond.</returns>
+    /// <returns>
+    /// The member's newest snapshot, zeros while a snapshot is being taken, or null if the member doesn't respond.
+    /// </returns>
     internal Task<SnapshotPlace?> RenewAsync(GroupId group, NodeId node, LogIndex beyond) =>
         QueryAsync(
             CallMethod.RenewSnapshot,
@@ -107,11 +111,11 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
         ushort method,
         NodeId node,
         GroupId group,
-        byte[] question,
+        byte[] request,
         CancellationToken cancellation
     ) =>
-        await CallAsync(node, method, group, question, cancellation) is { } answer
-        && SnapshotPlace.TryRead(answer.Span, out SnapshotPlace place)
+        await CallAsync(node, method, group, request, cancellation) is { } response
+        && SnapshotPlace.TryRead(response.Span, out SnapshotPlace place)
             ? place
             : null;
 

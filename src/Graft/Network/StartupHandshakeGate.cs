@@ -3,13 +3,13 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Holds back this node's outgoing messages after startup, until the other reachable voters have responded to its first
+/// Holds back this node's outgoing messages after startup, until the other reachable voters have responded to the first
 /// handshake.
 /// </summary>
 /// <remarks>
-/// One of them may know that the data directory is a stale copy, meaning that the node has forgotten votes or
-/// acknowledgements. In that case none of the held messages are sent. A voter counts as having responded once it is
-/// known to be unreachable, and the wait is limited to one election timeout.
+/// A voter may know that this node's data directory is a stale copy, meaning that the node has forgotten votes or
+/// acknowledgements. In that case none of the held messages are sent. A voter that is known to be unreachable counts as
+/// having responded, and the wait is limited to one election timeout.
 /// </remarks>
 /// <param name="send">Sends a held message.</param>
 internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
@@ -30,7 +30,7 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
     /// </summary>
     internal Task Ended => _ended.Task;
 
-    /// <summary>Holds a message if it may not be sent yet.</summary>
+    /// <summary>Holds a message while the gate is not open.</summary>
     /// <returns>False if the message may be sent now.</returns>
     internal bool TryHold(GroupId group, in Message message)
     {
@@ -57,7 +57,7 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
         lock (_gate)
         {
             _awaited.UnionWith(voters);
-            OpenIfAnswered_NeedsLock();
+            OpenIfAllResponded_NeedsLock();
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
         {
             if (_awaited.Remove(node))
             {
-                OpenIfAnswered_NeedsLock();
+                OpenIfAllResponded_NeedsLock();
             }
         }
     }
@@ -84,7 +84,7 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
         lock (_gate)
         {
             _awaited.Clear();
-            OpenIfAnswered_NeedsLock();
+            OpenIfAllResponded_NeedsLock();
         }
     }
 
@@ -103,7 +103,7 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
         _ended.TrySetResult();
     }
 
-    private void OpenIfAnswered_NeedsLock()
+    private void OpenIfAllResponded_NeedsLock()
     {
         if (_awaited.Count > 0 || _isClosed || _isOpen)
         {

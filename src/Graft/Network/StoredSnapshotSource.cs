@@ -6,8 +6,9 @@ namespace Graft;
 /// <summary>Serves a stored snapshot to another node.</summary>
 /// <param name="reader">Reads the snapshot.</param>
 /// <param name="pin">Prevents compaction of the log after the snapshot.</param>
-/// <param name="isBroken">Called if the snapshot cannot be read.</param>
-internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pin, Action isBroken) : ISnapshotSource
+/// <param name="onUnreadable">Called if the snapshot cannot be read.</param>
+internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pin, Action onUnreadable)
+    : ISnapshotSource
 {
     public long TotalBytes => reader.FileBytes;
 
@@ -25,7 +26,7 @@ internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pi
         }
         catch (Exception unreadable) when (unreadable is SnapshotException or DiskException)
         {
-            isBroken();
+            onUnreadable();
             throw new IOException(unreadable.Message, unreadable);
         }
     }

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Brings a starting node into its cluster: bootstraps the cluster, joins it, or checks that the node is still a
-/// member.
+/// Brings a starting node into the cluster: bootstraps the cluster, joins an existing one, or checks that the node is
+/// still a member.
 /// </summary>
 internal sealed class ClusterJoiner(
     NodeRuntime runtime,
@@ -15,17 +15,17 @@ internal sealed class ClusterJoiner(
     NodeOptions options
 )
 {
-    // An earlier start may have created the directory without completing the bootstrap (the process died, or the port
-    // was in use). It is completed now.
-    private readonly bool _isFounder = options.Found && runtime.MayBootstrap;
+    // Also true if an earlier start created the directory without completing the bootstrap (the process died, or the
+    // port was in use), so that this start completes the bootstrap.
+    private readonly bool _isBootstrapping = options.Found && runtime.MayBootstrap;
 
-    /// <summary>How the node entered its cluster.</summary>
+    /// <summary>How the node entered the cluster.</summary>
     internal NodeOrigin Origin { get; private set; }
 
     /// <summary>Bootstraps the default group, if this node is configured to. Call before the runtime starts.</summary>
     internal void Bootstrap()
     {
-        if (_isFounder)
+        if (_isBootstrapping)
         {
             Origin = NodeOrigin.Founded;
             runtime.Bootstrap(GraftNode.DefaultGroup);
@@ -33,29 +33,31 @@ internal sealed class ClusterJoiner(
     }
 
     /// <summary>Enters the cluster. The node must already be listening.</summary>
-    /// <param name="own">The default group, or null if this application has no state machine for it.</param>
-    /// <param name="isBorn">Whether the data directory was empty.</param>
+    /// <param name="own">The default group, or null if this application has no state machine for that group.</param>
+    /// <param name="isNewNode">Whether the data directory was empty.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <returns>The configured groups that the node is not yet a member of.</returns>
-    internal async Task<GroupActor[]> RunAsync(GroupActor? own, bool isBorn, CancellationToken cancellation)
+    internal async Task<GroupActor[]> RunAsync(GroupActor? own, bool isNewNode, CancellationToken cancellation)
     {
         GroupActor[] missing = [];
-        GroupId[] told = [.. options.Groups.Prepend(GraftNode.DefaultGroup).Distinct()];
-        if (own is not null && _isFounder)
+        GroupId[] configured = [.. options.Groups.Prepend(GraftNode.DefaultGroup).Distinct()];
+        if (own is not null && _isBootstrapping)
         {
             await addresses.AnnounceAsync(own, cancellation);
             await ContextTasks.WhenAllAsync(
-                told.Where(static group => group != GraftNode.DefaultGroup)
+                configured
+                    .Where(static group => group != GraftNode.DefaultGroup)
                     .Select(group => requests.CreateAtBootstrapAsync(group, own, cancellation))
             );
         }
         else if (own is not null && (options.Join.Count > 0 || options.Found))
         {
-            bool isJoining = options.Join.Count > 0 && (isBorn || own.View.Membership.Members.IsEmpty);
+            bool isJoining = options.Join.Count > 0 && (isNewNode || own.View.Membership.Members.IsEmpty);
             Origin = isJoining ? NodeOrigin.Joined : NodeOrigin.Known;
             missing =
             [
-                .. told.Select(FindConfigured)
+                .. configured
+                    .Select(FindConfigured)
                     .OfType<GroupActor>()
                     .Where(static group => group.View.Membership.Members.IsEmpty),
             ];
@@ -75,19 +77,21 @@ internal sealed class ClusterJoiner(
         return missing;
     }
 
-    // The node's own log may already contain the configuration that excludes it, if that was still replicated to it.
+    // This node may be missing from the membership: the configuration that removes the node may have reached the local
+    // log.
     private bool HasOthers(GroupActor? own) =>
         own?.View.Membership is { } members
         && members.Members.Length > (members.Contains(runtime.Identity.Node) ? 1 : 0);
 
-    // Returns null if the cluster has since deleted the group, because the options may list it indefinitely.
+    // Returns null instead of throwing if the cluster has deleted the group, because the options may still list deleted
+    // groups.
     private GroupActor? FindConfigured(GroupId group) =>
         runtime.FindOrCreate(group)
         ?? (
             runtime.IsDeleted(group)
                 ? null
                 : throw new InvalidOperationException(
-                    $"{group} is named in Groups and has no state machine on this node."
+                    $"{group} is listed in the Groups option, but has no state machine on this node."
                 )
         );
 }

@@ -7,13 +7,13 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Recovers a cluster that has permanently lost its quorum, using the data directories of the stopped surviving nodes
+/// Recovers a cluster from permanent quorum loss, using the data directories of the stopped surviving nodes
 /// (docs/internals/recovery.md).
 /// </summary>
 /// <remarks>
-/// First inspect each survivor (<see cref="Inspect"/>). Then recover each group from its most complete survivor
-/// (<see cref="Recover"/>), and make the others follow it (<see cref="Follow"/>) before starting any of them. Data that
-/// only the lost nodes had is lost.
+/// First inspect each survivor (<see cref="Inspect"/>). Then recover each group from the most complete survivor
+/// (<see cref="Recover"/>), and apply the recovery to the other survivors (<see cref="Follow"/>) before starting any of
+/// them. Data that only the lost nodes had is lost.
 /// </remarks>
 public static class ClusterRecovery
 {
@@ -27,10 +27,11 @@ public static class ClusterRecovery
     /// </remarks>
     /// <param name="disk">The node's data directory. See <see cref="FileDisk"/>.</param>
     /// <exception cref="RecoveryRefusedException">
-    /// The directory belongs to no node, contains no group, or is too full for the end of its log to be made durable.
+    /// The directory belongs to no node or contains no group, or the disk is too full to make the end of the log
+    /// durable.
     /// </exception>
     /// <exception cref="StorageRefusedException">
-    /// Another process holds the directory, or a newer version wrote it.
+    /// The directory is locked by another process, or was written by a newer version.
     /// </exception>
     /// <exception cref="StorageFailedException">
     /// The disk failed. No acknowledged data was lost by the attempt.
@@ -52,7 +53,7 @@ public static class ClusterRecovery
 
     /// <summary>
     /// Makes this node the only voter of the groups that lost their quorum, in a new epoch. When started, the node
-    /// becomes their leader, and the other named survivors join it.
+    /// becomes their leader, and the other listed survivors rejoin.
     /// </summary>
     /// <param name="disk">The node's data directory.</param>
     /// <param name="others">
@@ -66,7 +67,7 @@ public static class ClusterRecovery
     /// groups to recover are ambiguous.
     /// </exception>
     /// <exception cref="StorageRefusedException">
-    /// Another process holds the directory, or a newer version wrote it.
+    /// The directory is locked by another process, or was written by a newer version.
     /// </exception>
     /// <exception cref="StorageFailedException">
     /// The disk failed. Either all groups were recovered or none; call <see cref="Inspect"/> to see whether they are in
@@ -131,8 +132,8 @@ public static class ClusterRecovery
         RemovalMarker.Delete(disk);
         foreach (Survivor own in chosen)
         {
-            // This state is now authoritative. If the node waited for a better one, it would wait for nodes that are
-            // waiting for it.
+            // This state is now authoritative. With the marker in place, this node would wait to fetch a state from the
+            // other nodes, while they wait for this node.
             new DivergenceMarker(disk, own.State.Group).Delete();
         }
 
@@ -142,17 +143,17 @@ public static class ClusterRecovery
     }
 
     /// <summary>
-    /// Makes a named survivor part of the recovered cluster. Call this before restarting the survivor. It keeps its
-    /// data, and no longer accepts nodes from before the recovery.
+    /// Makes a survivor that was listed in the recovery part of the recovered cluster. Call this before restarting the
+    /// survivor. The survivor keeps its data, and no longer accepts nodes from before the recovery.
     /// </summary>
     /// <param name="disk">The survivor's data directory.</param>
     /// <param name="recovered">The result of <see cref="Recover"/>, for all recovered groups.</param>
     /// <returns>The node's new state in each of these groups.</returns>
     /// <exception cref="RecoveryRefusedException">
-    /// The node was not named in the recovery, or belongs to another cluster or a later recovery.
+    /// The node was not listed in the recovery, or belongs to another cluster or a later recovery.
     /// </exception>
     /// <exception cref="StorageRefusedException">
-    /// Another process holds the directory, or a newer version wrote it.
+    /// The directory is locked by another process, or was written by a newer version.
     /// </exception>
     public static ImmutableArray<SurvivorState> Follow(IDisk disk, IReadOnlyCollection<SurvivorState> recovered)
     {
@@ -175,7 +176,8 @@ public static class ClusterRecovery
                 continue;
             }
 
-            // Use a term that no leader ever had, so that no probe matches this entry and the leader's log replaces it.
+            // Use a term that no leader ever had, so that no probe matches this entry and the leader overwrites the
+            // entry.
             var term = new Term(leader.Term.Value - 1);
             own.AddTo(writes, new EntryId(term, own.End.Index.Next), leader.Membership, forgetsLoss: false);
             written.Add(own.State with { Epoch = leader.Epoch, Term = term, Membership = leader.Membership });
@@ -184,7 +186,7 @@ public static class ClusterRecovery
         if (written.Count == 0)
         {
             throw new RecoveryRefusedException(
-                $"{identity.Node} has none of the groups that were recovered. Let it join as a new node."
+                $"{identity.Node} has none of the recovered groups. Add it to the cluster as a new node."
             );
         }
 
@@ -199,12 +201,14 @@ public static class ClusterRecovery
         ArgumentNullException.ThrowIfNull(disk);
         if (LogTools.Describe(disk) is not { Cluster: { } cluster, Node: { } node })
         {
-            throw new RecoveryRefusedException("This is no node's data directory: nothing in it says whose it is.");
+            throw new RecoveryRefusedException(
+                "The directory is not a node's data directory: no node identity was found."
+            );
         }
 
         identity = new NodeIdentity(cluster, node);
 
-        // The directory has its own salt. This value is used only if it has none.
+        // The salt below is only a fallback for a directory that doesn't have one.
         var log = WriteAheadLog.Open(
             disk,
             new LogOptions
@@ -223,11 +227,12 @@ public static class ClusterRecovery
             snapshots = SnapshotStore.Open(disk, cluster, []);
             return !log.IsProven
                     ? throw new RecoveryRefusedException(
-                        "The disk is full, so that the end of the log can't be made safe. Free some space first."
+                        "The disk is full, so the end of the log cannot be made durable. Free some disk space first."
                     )
                 : log.Recovery.Groups.IsEmpty
                     ? throw new RecoveryRefusedException(
-                        $"There is no group in the log of {node}{(log.Recovery.MayLackGroups ? ", which is damaged" : "")}. Recover from another survivor."
+                        $"The log of {node}{(log.Recovery.MayLackGroups ? " is corrupt and" : "")} contains no "
+                            + "groups. Recover from another survivor."
                     )
                 : log;
         }
@@ -248,7 +253,7 @@ public static class ClusterRecovery
                     .Groups.Distinct()
                     .Select(id =>
                         Array.Find(all, own => own.State.Group == id)
-                        ?? throw new RecoveryRefusedException($"{id} isn't in the log of {all[0].State.Node}.")
+                        ?? throw new RecoveryRefusedException($"The log of {all[0].State.Node} does not contain {id}.")
                     ),
             ];
         }
@@ -256,29 +261,31 @@ public static class ClusterRecovery
         if (mayLackGroups)
         {
             throw new RecoveryRefusedException(
-                $"The log of {all[0].State.Node} is damaged, and groups may be missing in it. Name the groups that are to be recovered from it."
+                $"The log of {all[0].State.Node} is corrupt, and some groups may be missing. "
+                    + "Specify the groups to recover."
             );
         }
 
         // A group in which this node is only a learner or witness must be recovered from another survivor.
-        Survivor[] fit = [.. all.Where(static own => own.IsVoter && !own.IsWitness)];
-        if (fit.Length == 0)
+        Survivor[] eligible = [.. all.Where(static own => own.IsVoter && !own.IsWitness)];
+        if (eligible.Length == 0)
         {
             throw new RecoveryRefusedException(
                 $"{all[0].State.Group} can't be recovered from {all[0].State.Node}. {all[0].State.WhyNot}"
             );
         }
 
-        // Don't recover a group whose quorum may still be alive: its nodes would belong to an earlier epoch and be
-        // refused.
-        if (Array.Find(fit, own => !VotersOf(own).SetEquals(VotersOf(fit[0]))) is { } other)
+        // Don't recover a group whose quorum may still be alive: those nodes would be left in an earlier epoch, and
+        // their connections would be rejected.
+        if (Array.Find(eligible, own => !VotersOf(own).SetEquals(VotersOf(eligible[0]))) is { } other)
         {
             throw new RecoveryRefusedException(
-                $"{fit[0].State.Group} and {other.State.Group} have different voters, so one may have lost its quorum and the other not. Name the groups that are to be recovered."
+                $"{eligible[0].State.Group} and {other.State.Group} have different voters, so one of them may still "
+                    + "have a quorum. Specify the groups to recover."
             );
         }
 
-        return fit;
+        return eligible;
     }
 
     private static HashSet<NodeId> VotersOf(Survivor own) =>
@@ -290,7 +297,7 @@ public static class ClusterRecovery
         ];
 
     // Use one epoch for all groups recovered together, higher than any existing one, because a node announces a single
-    // epoch regardless of the groups it shares.
+    // epoch for all groups.
     private static Epoch EpochOf(Survivor[] all, Survivor[] chosen, SurvivorState[] named, RecoveryOptions options)
     {
         Epoch latest = all.Select(static own => own.State.Epoch)
@@ -310,7 +317,8 @@ public static class ClusterRecovery
         return part.Number > reached.Number && (part == latest || part.Number > latest.Number)
             ? part
             : throw new RecoveryRefusedException(
-                $"Epoch {part} isn't later than {(reached.Number >= part.Number ? reached : latest)}, which there is. Recover without naming it."
+                $"Epoch {part} must be later than the existing epoch "
+                    + $"{(reached.Number >= part.Number ? reached : latest)}. Recover without specifying an epoch."
             );
     }
 
@@ -325,10 +333,11 @@ public static class ClusterRecovery
     private static void ThrowIfUnfit(Survivor survivor, IReadOnlyCollection<SurvivorState> others, bool acceptsLoss)
     {
         SurvivorState own = survivor.State;
-        if (own.WhyNot is { } why && (survivor.IsWitness || !acceptsLoss))
+        if (own.WhyNot is { } reason && (survivor.IsWitness || !acceptsLoss))
         {
             throw new RecoveryRefusedException(
-                $"{own.Group} can't be recovered from {own.Node}. {why}{(survivor.IsWitness ? "" : " If there is no other, accept the loss.")}"
+                $"{own.Group} can't be recovered from {own.Node}. "
+                    + $"{reason}{(survivor.IsWitness ? "" : " If there is no other survivor, accept the data loss.")}"
             );
         }
 
@@ -337,7 +346,8 @@ public static class ClusterRecovery
             if (other.Cluster != own.Cluster)
             {
                 throw new RecoveryRefusedException(
-                    $"{other.Node} belongs to cluster {other.Cluster}, and {own.Node} to {own.Cluster}. Name survivors of one cluster."
+                    $"{other.Node} belongs to cluster {other.Cluster}, but {own.Node} belongs to {own.Cluster}. "
+                        + "All survivors must belong to the same cluster."
                 );
             }
 
@@ -349,14 +359,16 @@ public static class ClusterRecovery
             if (other.Node == own.Node || others.Count(each => each.Group == own.Group && each.Node == other.Node) > 1)
             {
                 throw new RecoveryRefusedException(
-                    $"{other.Node} is named twice. Name each other survivor once, and not the one that is recovered."
+                    $"{other.Node} is listed twice. List each other survivor once, and omit the node that is "
+                        + "being recovered."
                 );
             }
 
             if (!own.Membership.Contains(other.Node))
             {
                 throw new RecoveryRefusedException(
-                    $"{other.Node} is no member of {own.Group} by the configuration of {own.Node}. Let it join as a new node afterwards."
+                    $"{other.Node} is not a member of {own.Group} according to the configuration on {own.Node}. "
+                        + "Add it as a new node after the recovery."
                 );
             }
 
@@ -370,17 +382,19 @@ public static class ClusterRecovery
     private static void ThrowIfMoreComplete(SurvivorState own, SurvivorState other, bool acceptsLoss)
     {
         string lack =
-            $"{other.Node} has {own.Group} up to {other.Last}, and {own.Node} up to {own.Last}: what {own.Node} lacks may have been committed.";
+            $"{other.Node} has the log of {own.Group} up to {other.Last}, but {own.Node} only up to {own.Last}. "
+            + $"The entries missing on {own.Node} may have been committed.";
         if (other.WhyNot is null)
         {
-            throw new RecoveryRefusedException($"{lack} Recover {other.Node} instead.");
+            throw new RecoveryRefusedException($"{lack} Recover from {other.Node} instead.");
         }
 
         if (!acceptsLoss)
         {
             throw new RecoveryRefusedException(
-                $"{lack} But the group can't be recovered from {other.Node}. {other.WhyNot} If no survivor has more than {own.Node} and is fit, accept the loss of what lies "
-                    + $"between {own.Last} and {other.Last}, recover {own.Node}, and wipe {other.Node}."
+                $"{lack} However, the group can't be recovered from {other.Node}. {other.WhyNot} If no usable "
+                    + $"survivor is more complete than {own.Node}, accept the loss of the entries between "
+                    + $"{own.Last} and {other.Last}, recover from {own.Node}, and wipe {other.Node}."
             );
         }
     }
@@ -390,7 +404,7 @@ public static class ClusterRecovery
         if (leader.Cluster != own.Cluster)
         {
             throw new RecoveryRefusedException(
-                $"{leader.Node} belongs to cluster {leader.Cluster}, and {own.Node} to {own.Cluster}."
+                $"{leader.Node} belongs to cluster {leader.Cluster}, but {own.Node} belongs to {own.Cluster}."
             );
         }
 
@@ -398,15 +412,18 @@ public static class ClusterRecovery
         {
             throw new RecoveryRefusedException(
                 leader.Node == own.Node
-                    ? $"{own.Group} was recovered from {own.Node} itself. It leads when it's started, and follows nobody."
-                    : $"{own.Node} wasn't named when {own.Group} was recovered. Wipe its directory and let it join as a new node."
+                    ? $"{own.Group} was recovered from {own.Node} itself. "
+                        + "That node becomes the leader when started, and does not need to follow the recovery."
+                    : $"{own.Node} was not listed as a survivor when {own.Group} was recovered. "
+                        + "Wipe its data directory and add it as a new node."
             );
         }
 
         if (own.Epoch != leader.Epoch && own.Epoch.Number >= leader.Epoch.Number)
         {
             throw new RecoveryRefusedException(
-                $"{own.Group} is of epoch {own.Epoch} at {own.Node}, and was recovered in {leader.Epoch}: of two recoveries one has to be wiped."
+                $"{own.Group} is in epoch {own.Epoch} on {own.Node}, but was recovered in epoch {leader.Epoch}. "
+                    + "The nodes of one of the two recoveries must be wiped."
             );
         }
     }
@@ -430,12 +447,15 @@ public static class ClusterRecovery
             Membership membership = state.Memberships.IsEmpty
                 ? state.MembershipAtStart.Membership
                 : state.Memberships[^1].Membership;
-            string? whyNot =
+            string? reason =
                 state.Lost is not null
-                    ? "Its log lost entries that it may have acknowledged. Recover from another survivor; this one refills from it."
-                : state.HardState.Log == LogKind.HeadersOnly ? "It was a witness: its log has no payloads."
+                    ? "Its log has lost entries that may have been acknowledged. Recover from another survivor; "
+                        + "this node then catches up from that survivor."
+                : state.HardState.Log == LogKind.HeadersOnly
+                    ? "The node was a witness, so its log contains no payloads."
                 : !membership.IsVoter(identity.Node)
-                    ? "It is no voter of the group, by its own configuration. What it lacks may have been committed."
+                    ? "The node is not a voter of the group according to its own configuration, and may be "
+                        + "missing committed entries."
                 : null;
             EntryId last = BelowMarks(state, identity.Node);
             return new Survivor(
@@ -448,7 +468,7 @@ public static class ClusterRecovery
                     last,
                     commit,
                     membership,
-                    whyNot
+                    reason
                 ),
                 restore,
                 end
@@ -456,7 +476,8 @@ public static class ClusterRecovery
         }
 
         /// <summary>
-        /// Adds the writes that append this configuration to the end of the log and so make it effective.
+        /// Adds the writes that append a configuration to the log. The configuration takes effect as soon as it is
+        /// appended.
         /// </summary>
         internal void AddTo(List<LogWrite> writes, EntryId entry, Membership membership, bool forgetsLoss)
         {
@@ -480,8 +501,8 @@ public static class ClusterRecovery
             writes.Add(write);
         }
 
-        // A bootstrapped group that has never had a leader has no log kind yet, but needs one once it has an entry
-        // after the first.
+        // A bootstrapped group that has never had a leader has no log kind yet, but needs one as soon as a second entry
+        // is appended.
         private LogKind KindOfLog(Membership membership) =>
             Restore.State.HardState.Log is not LogKind.Undecided and LogKind known ? known
             : membership.Find(State.Node) is { IsWitness: true } ? LogKind.HeadersOnly

@@ -29,10 +29,10 @@ public sealed class FoundingRefusedException : GraftException
 
     private static string Explain(NodeAddress address, Hello member)
     {
-        string way = member.Advertised is { } there ? $"Join = {there}" : "Join";
-        return $"No cluster was founded: {address} belongs to cluster {member.Cluster} already, whose member {member.Node} looks for {member.Expected} here. "
-            + $"If its disk was lost, start this node with {way}, and remove {member.Expected} from that cluster when "
-            + "this one votes. "
-            + "ForceNew founds a second cluster all the same.";
+        string option = member.Advertised is { } there ? $"Join = {there}" : "Join";
+        return $"No cluster was bootstrapped: {address} already belongs to cluster {member.Cluster}, whose member "
+            + $"{member.Node} expects {member.Expected} at this address. If the disk of that node was lost, start "
+            + $"this node with {option}, and remove {member.Expected} from that cluster once this node is a voter. "
+            + "To bootstrap a second cluster anyway, set ForceNew.";
     }
 }

@@ -4,12 +4,12 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// A Raft group and its replicated state machine, as seen by the application that embeds a node. Can be used from any
-/// thread and on any node.
+/// A Raft group and the group's replicated state machine, as seen by the application that embeds a node. Can be used
+/// from any thread and on any node.
 /// </summary>
 /// <remarks>
 /// A call that is rejected immediately may throw before returning a task, instead of faulting the task. Await each
-/// <see cref="ValueTask{T}"/> only once, because its source is reused. A call without a timeout uses
+/// <see cref="ValueTask{T}"/> only once, because the underlying source is reused. A call without a timeout uses
 /// <see cref="NodeOptions.DefaultTimeout"/>.
 /// </remarks>
 public sealed class GraftGroup
@@ -17,12 +17,12 @@ public sealed class GraftGroup
     private readonly GroupActor _actor;
     private readonly LeaderRequests _leaderRequests;
 
-    internal GraftGroup(GroupActor actor, LeaderRequests desk, TimeProvider time)
+    internal GraftGroup(GroupActor actor, LeaderRequests leaderRequests, TimeProvider time)
     {
-        (_actor, _leaderRequests) = (actor, desk);
+        (_actor, _leaderRequests) = (actor, leaderRequests);
         Roster = new Roster(
             (method, body, timeout, cancellation) =>
-                desk.RequestAsync(actor, method, body, timeout, hops: 0, cancellation),
+                leaderRequests.RequestAsync(actor, method, body, timeout, hops: 0, cancellation),
             time
         );
     }
@@ -37,18 +37,20 @@ public sealed class GraftGroup
     internal TimeSpan ElectionTimeout => _actor.ElectionTimeout;
 
     /// <summary>
-    /// Gets the leader as known to this node, or null if it knows of none. The value may be out of date.
+    /// Gets the leader as known to this node, or null if no leader is known. The value may be out of date.
     /// </summary>
     public NodeId? Leader => _actor.View.Leader;
 
     /// <summary>
-    /// Gets whether this node is the leader, as far as it knows. The value may be out of date, so use
+    /// Gets whether this node considers itself the leader. The value may be out of date, so use
     /// <see cref="Leadership"/> to guard work that only the leader may do.
     /// </summary>
-    /// <remarks>After an election, it becomes true once a quorum has responded to the new leader.</remarks>
+    /// <remarks>After an election, the value becomes true once a quorum has responded to the new leader.</remarks>
     public bool IsLeader => _actor.IsLeader;
 
-    /// <summary>Like <see cref="IsLeader"/>, but already true before a quorum has answered the new leader.</summary>
+    /// <summary>
+    /// Like <see cref="IsLeader"/>, but already true before a quorum has responded to the new leader.
+    /// </summary>
     internal bool HasLeaderRole => _actor.View.Role == Role.Leader;
 
     /// <summary>
@@ -60,8 +62,8 @@ public sealed class GraftGroup
     public int CommandBytesMax => _actor.CommandBytesMax;
 
     /// <summary>
-    /// Gets the members according to the latest configuration in this node's log, whether or not it is committed. Empty
-    /// if the node has no configuration yet.
+    /// Gets the members according to the latest configuration in this node's log, whether committed or not. Empty if
+    /// the node has no configuration yet.
     /// </summary>
     public Membership Members => _actor.View.Membership;
 
@@ -71,7 +73,9 @@ public sealed class GraftGroup
     /// </summary>
     public Roster Roster { get; }
 
-    /// <summary>Gets the reason that this node has stopped applying entries, or null if it hasn't.</summary>
+    /// <summary>
+    /// Gets the reason that this node has stopped applying entries, or null if the node has not halted.
+    /// </summary>
     public ApplyHaltedException? Halted => _actor.View.Halted;
 
     /// <summary>
@@ -81,14 +85,14 @@ public sealed class GraftGroup
     public string? Divergence => _actor.View.Divergence;
 
     /// <summary>
-    /// Gets a token that is canceled as soon as this node stops being the leader. It is already canceled if the node is
-    /// not the leader.
+    /// Gets a token that is canceled as soon as this node stops being the leader. If the node is not the leader, the
+    /// token is already canceled.
     /// </summary>
     /// <remarks>
-    /// Pass it to work that only the leader may do. It is canceled when the node loses contact with a quorum, and when
-    /// it tells another node to take over. Unless this process is paused, that happens before another node gets its
+    /// Pass the token to work that only the leader may do. The token is canceled when the node loses contact with a
+    /// quorum or asks another node to take over. Unless this process is paused, that happens before another node gets a
     /// token. If a quorum responds again or the transfer fails, this property returns a new token. A newly elected
-    /// leader gets its token one round trip after the election. Only then does <see cref="IsLeader"/> become true and
+    /// leader gets a token one round trip after the election. Only then does <see cref="IsLeader"/> become true and
     /// <see cref="LeadAsync"/> complete.
     /// </remarks>
     public CancellationToken Leadership => _actor.LeadershipToken;
@@ -115,14 +119,14 @@ public sealed class GraftGroup
         _actor.LeadAsync(cancellation);
 
     /// <summary>
-    /// Gets a token that is canceled as soon as this node loses contact with a quorum. It is already canceled while the
-    /// node has no contact.
+    /// Gets a token that is canceled as soon as this node loses contact with a quorum. While the node has no contact,
+    /// the token is already canceled.
     /// </summary>
     /// <remarks>
-    /// A node is in contact while it is the leader or follows one. A leader steps down if a quorum has not responded
-    /// for one election timeout, and a follower abandons its leader after 1.5 election timeouts of silence. So the
-    /// token is canceled within 1.5 election timeouts if the node is partitioned alone, and within three if it is
-    /// partitioned together with its leader. Once contact is restored, this property returns a new token.
+    /// A node is in contact while leading or following a leader. A leader steps down if a quorum has not responded for
+    /// one election timeout, and a follower abandons the leader after 1.5 election timeouts of silence. So the token is
+    /// canceled within 1.5 election timeouts if the node is partitioned alone, and within three if the node is
+    /// partitioned together with the leader. Once contact is restored, this property returns a new token.
     /// </remarks>
     public CancellationToken InTouch => _actor.TouchToken;
 
@@ -131,7 +135,7 @@ public sealed class GraftGroup
     /// This is the usual way to write. <see cref="WriteOwnedAsync"/> avoids a copy of the command's bytes.
     /// </remarks>
     /// <param name="command">
-    /// The command, at most <see cref="NodeOptions.CommandBytesMax"/> bytes. It must not be modified until the call
+    /// The command, at most <see cref="NodeOptions.CommandBytesMax"/> bytes. Must not be modified until the call
     /// completes.
     /// </param>
     /// <param name="options">The timeout and session.</param>
@@ -160,18 +164,18 @@ public sealed class GraftGroup
     )
     {
         // Copy if cancelable: the caller may reuse the buffer right after a cancellation, while the group is still
-        // writing it to the log.
+        // writing the command to the log.
         bool isCopied = cancellation.CanBeCanceled && command.Length <= CommandBytesMax;
         return WriteOwnedAsync(isCopied ? command.ToArray() : command, options, cancellation);
     }
 
     /// <summary>
-    /// Replicates a command like <see cref="WriteAsync"/>, but takes ownership of its bytes, so that they are not
+    /// Replicates a command like <see cref="WriteAsync"/>, but takes ownership of the bytes, so that they are not
     /// copied before being appended to the log.
     /// </summary>
     /// <param name="command">
-    /// The command, at most <see cref="NodeOptions.CommandBytesMax"/> bytes. It must never be modified again,
-    /// regardless of how the call completes.
+    /// The command, at most <see cref="NodeOptions.CommandBytesMax"/> bytes. Must never be modified again, regardless
+    /// of how the call completes.
     /// </param>
     /// <param name="options">The timeout and session.</param>
     /// <param name="cancellation">Cancels the wait, but not the command.</param>
@@ -184,7 +188,7 @@ public sealed class GraftGroup
     ) => _leaderRequests.Writes.WriteAsync(_actor, command, options, caller: null, hops: 0, cancellation);
 
     /// <summary>
-    /// Replicates a command without validating it, because the caller knows that the state machines can read it.
+    /// Replicates a command without validation, because the caller knows that the state machines can read the command.
     /// </summary>
     internal ValueTask<WriteResult> WriteCheckedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         _actor.WriteAsync(WriteForm.Command, command, default, cancellation);
@@ -213,14 +217,14 @@ public sealed class GraftGroup
             cancellation
         );
 
-    /// <summary>Queries this node's state machine once its state meets the requested consistency.</summary>
+    /// <summary>Queries this node's state machine once the state meets the requested consistency.</summary>
     /// <remarks>
     /// This is the usual way to read. A query changes nothing, so retrying is always safe. For special cases, see
     /// <see cref="QueryLongAsync"/> (slow queries), <see cref="AskAsync"/> (no serialization of query and result),
     /// <see cref="VisitAsync"/> (brief direct access to the state machine) and <see cref="WaitAsync"/> (the application
     /// reads the state itself afterwards).
     /// </remarks>
-    /// <param name="query">The query. It must not be modified until the state machine has responded.</param>
+    /// <param name="query">The query. Must not be modified until the state machine has responded.</param>
     /// <param name="consistency">The read consistency. Linearizable by default.</param>
     /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
     /// <param name="cancellation">Cancels the query.</param>
@@ -243,7 +247,7 @@ public sealed class GraftGroup
     /// <summary>
     /// Queries the state machine like <see cref="QueryAsync"/>, with a separate time limit for executing a slow query.
     /// </summary>
-    /// <param name="query">The query. It must not be modified until the state machine has responded.</param>
+    /// <param name="query">The query. Must not be modified until the state machine has responded.</param>
     /// <param name="answerTime">The time limit for the state machine. Must be positive.</param>
     /// <param name="consistency">The read consistency. Linearizable by default.</param>
     /// <param name="timeout">The timeout until the state machine starts the query, or zero for the default.</param>
@@ -266,10 +270,10 @@ public sealed class GraftGroup
     /// neither the query nor the result has to be serialized.
     /// </summary>
     /// <param name="ask">
-    /// A callback that calls a method of the state machine's own class and stores the result. It is called in place of
+    /// A callback that calls a method of the state machine's own class and stores the result. The callback replaces
     /// <see cref="IStateMachine.QueryAsync"/>, so the same rules apply: it starts between two batches of commands, and
-    /// runs concurrently with later ones only if <see cref="IDiskStateMachine.QueriesRunBeside"/> is true. It may still
-    /// be running after this call has failed.
+    /// runs concurrently with later batches only if <see cref="IDiskStateMachine.QueriesRunBeside"/> is true. The
+    /// callback may still be running after this call has failed.
     /// </param>
     /// <param name="answerTime">The time limit for the state machine. Must be positive.</param>
     /// <param name="consistency">The read consistency. Linearizable by default.</param>
@@ -291,15 +295,15 @@ public sealed class GraftGroup
     }
 
     /// <summary>
-    /// Runs a callback with direct access to this node's state machine, once its state meets the requested consistency.
+    /// Runs a callback with direct access to this node's state machine, once the state meets the requested consistency.
     /// </summary>
     /// <remarks>
     /// <see cref="QueryAsync"/> is the usual way to read. This method always blocks applying commands while the
     /// callback runs.
     /// </remarks>
     /// <param name="visit">
-    /// A callback that is called while no command is being applied. It may read anything, but must not modify the state
-    /// and must return quickly.
+    /// A callback that is called while no command is being applied. The callback may read anything, but must not modify
+    /// the state and must return quickly.
     /// </param>
     /// <param name="consistency">The read consistency. Linearizable by default.</param>
     /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
@@ -353,7 +357,7 @@ public sealed class GraftGroup
 
     /// <summary>
     /// Reads committed entries from this node's log, for diagnostics. Application logic should receive commands through
-    /// its state machine instead.
+    /// the state machine instead.
     /// </summary>
     /// <param name="first">The index of the first entry. Must be positive.</param>
     /// <param name="count">The maximum number of entries. Must be positive.</param>
@@ -376,7 +380,7 @@ public sealed class GraftGroup
     /// </remarks>
     /// <param name="first">The index of the first entry. Must be positive.</param>
     /// <param name="bytesMax">
-    /// The maximum total payload size. Must be positive. The first entry is returned regardless of its size.
+    /// The maximum total payload size. Must be positive. The first entry is returned even if larger.
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="RejectedException">The node has stopped.</exception>
@@ -393,13 +397,14 @@ public sealed class GraftGroup
     }
 
     /// <summary>
-    /// Determines the outcome of a write that failed with an unknown outcome, and settles it if it is still undecided.
+    /// Determines whether a write that failed with an unknown outcome was applied, and settles an outcome that is still
+    /// undecided.
     /// </summary>
     /// <param name="write">The value of <see cref="UnknownOutcomeException.Write"/>.</param>
     /// <remarks>
-    /// A write with a session sequence number is fenced through the log: unless it has already been applied, it never
-    /// will be. A write without one is looked up by its log position, and is decided once a leader of a later term has
-    /// committed an entry of its own (thesis §3.6.3). Retrying this call is safe.
+    /// A write with a session sequence number is fenced through the log: a write that was not applied before the fence
+    /// will never be applied. A write without a sequence number is looked up by log position, and is decided once a
+    /// leader of a later term has committed an entry from that term (thesis §3.6.3). Retrying this call is safe.
     /// </remarks>
     /// <param name="timeout">The timeout, or zero for the default.</param>
     /// <returns>
@@ -423,14 +428,14 @@ public sealed class GraftGroup
     /// sent.
     /// </summary>
     /// <param name="lifetime">
-    /// The idle time after which the session expires. Must be positive. Each write in the session resets it. If a group
-    /// has more than 16,384 sessions, those that have been idle longest expire early.
+    /// The idle time after which the session expires. Must be positive. Each write in the session resets the timer. If
+    /// a group has more than 16,384 sessions, those that have been idle longest expire early.
     /// </param>
     /// <returns>The session ID, for <see cref="WriteOptions.Session"/>.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The lifetime is not positive.</exception>
     /// <exception cref="RejectedException">No session was opened.</exception>
     /// <exception cref="UnknownOutcomeException">
-    /// A session may have been opened. Its ID is unknown and it will expire, so open another.
+    /// A session may have been opened, but the ID is unknown. Open another session; the unused one will expire.
     /// </exception>
     public async ValueTask<ulong> OpenSessionAsync(TimeSpan lifetime)
     {
@@ -457,7 +462,9 @@ public sealed class GraftGroup
     /// <exception cref="MembershipRefusedException">
     /// The change was not started. The code and message give the reason.
     /// </exception>
-    /// <exception cref="RejectedException">No leader accepted the change in time. It was not started.</exception>
+    /// <exception cref="RejectedException">
+    /// No leader accepted the change in time, so the change was not started.
+    /// </exception>
     /// <exception cref="UnknownOutcomeException">
     /// The change may have been started and may still complete. Check with
     /// <see cref="Graft.Network.Roster.ListAsync"/>.
@@ -466,15 +473,15 @@ public sealed class GraftGroup
         (await Roster.ChangeAsync(new MembersRequest(change, expected), default, CancellationToken.None)).Index;
 
     /// <summary>
-    /// Records a node's address in the log, where every later leader will find it. Can be called repeatedly.
+    /// Records a node's address in the log, so that every later leader can reach the node. Can be called repeatedly.
     /// </summary>
     /// <param name="node">The node.</param>
     /// <param name="address">
     /// The node's address. Must be printable ASCII of at most <see cref="NodeAddress.BytesMax"/> bytes.
     /// </param>
     /// <exception cref="RejectedException">
-    /// The address was not recorded: no leader accepted it in time, it is invalid, or the group already stores 1,024
-    /// addresses.
+    /// The address was not recorded: no leader accepted the request in time, the address is invalid, or the group
+    /// already stores 1,024 addresses.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The address may or may not have been recorded.</exception>
     public async ValueTask AnnounceAsync(NodeId node, NodeAddress address) =>
@@ -486,23 +493,23 @@ public sealed class GraftGroup
         );
 
     /// <summary>
-    /// Makes all nodes skip an entry at which they have halted, because it crashed every process that applied it or
+    /// Makes all nodes skip an entry at which they have halted, because applying the entry crashed their processes or
     /// made their state machines throw.
     /// </summary>
     /// <remarks>
-    /// The command's sender is told that it was never executed. A node that had applied the entry fetches the state of
-    /// one that hadn't. First check whether all nodes have halted (<see cref="Halted"/>). If one node got past an entry
-    /// that crashed processes, the others fetch its state automatically. If one got past an entry at which state
-    /// machines threw, this call is refused, and the others resume once they run the same application version. In both
-    /// cases nothing is lost.
+    /// The command's sender is notified that the command was never executed. A node that had applied the entry fetches
+    /// the state of a node that hadn't. First check whether all nodes have halted (<see cref="Halted"/>). If one node
+    /// got past an entry that crashed processes, the others fetch that node's state automatically. If one node got past
+    /// an entry at which state machines threw, this call is rejected, and the others resume once they run the same
+    /// application version. In both cases nothing is lost.
     /// </remarks>
     /// <param name="entry">The entry's index, from <see cref="ApplyHaltedException.Index"/>.</param>
     /// <param name="timeout">The timeout, or zero for the default.</param>
     /// <param name="cancellation">Cancels the wait, but not the skip.</param>
-    /// <returns>The log index of the skip command. The leader has applied it by then.</returns>
+    /// <returns>The log index of the skip command, which the leader has applied by then.</returns>
     /// <exception cref="RejectedException">
-    /// The entry was not skipped. With <see cref="RejectReason.SkipRefused"/>, the leader is not halted at it, or
-    /// another node got past it.
+    /// The entry was not skipped. With <see cref="RejectReason.SkipRefused"/>, the leader is not halted at that entry,
+    /// or another node got past the entry.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The entry may still be skipped. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -513,7 +520,9 @@ public sealed class GraftGroup
     ) => (await _actor.SkipAsync(entry, timeout, cancellation)).Index;
 
     /// <summary>Transfers leadership to another node (thesis §3.10). Can be called on any node.</summary>
-    /// <remarks>Writes wait while a transfer is in progress. If it is abandoned, the leader continues.</remarks>
+    /// <remarks>
+    /// Writes wait while a transfer is in progress. If the transfer is abandoned, the current leader continues.
+    /// </remarks>
     /// <param name="target">A voter that is not a witness and hasn't halted, or null to choose the best one.</param>
     /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
     /// <param name="cancellation">Cancels the wait, but not the transfer.</param>
@@ -544,13 +553,13 @@ public sealed class GraftGroup
         return TransferReply.TryRead(result.Answer.Span, out TransferResult transfer)
             ? transfer
             : throw new UnknownOutcomeException(
-                "The leader answered with something else than the end of a transfer that this version knows.",
+                "The leader's response is not a leadership transfer result in a format that this version knows.",
                 default
             );
     }
 
     /// <summary>
-    /// Takes a snapshot of the applied state and compacts the log up to it, except for
+    /// Takes a snapshot of the applied state and compacts the log up to the snapshot, except for
     /// <see cref="NodeOptions.TrailingEntries"/>.
     /// </summary>
     /// <remarks>

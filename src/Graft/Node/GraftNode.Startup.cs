@@ -12,11 +12,11 @@ public sealed partial class GraftNode
 {
     /// <summary>
     /// Starts a node that uses the real disk, clock and network. Completes once the node is listening and, if
-    /// configured to, has joined its cluster. Its state may still be being restored at that point.
+    /// configured to, has joined the cluster. Restoring the state may still be in progress at that point.
     /// </summary>
     /// <remarks>
-    /// A failed start stops everything that it had started. The data directory may have been initialized by then, in
-    /// which case the next start continues from there.
+    /// If the start fails, all components that were already started are stopped. The data directory may have been
+    /// initialized by then, in which case the next start continues from there.
     /// </remarks>
     /// <param name="options">The node's options.</param>
     /// <param name="machine">
@@ -25,7 +25,7 @@ public sealed partial class GraftNode
     /// </param>
     /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="ArgumentException">
-    /// An option is out of range (the message names it), or the directory is empty and the options specify neither
+    /// An option is out of range (the message says which), or the directory is empty and the options specify neither
     /// bootstrapping nor joining.
     /// </exception>
     /// <exception cref="StorageRefusedException">
@@ -72,7 +72,7 @@ public sealed partial class GraftNode
     /// </summary>
     /// <param name="options">The node's options.</param>
     /// <param name="machines">
-    /// A factory that returns a group's state machine, or null if this application has no such group. It is called at
+    /// A factory that returns a group's state machine, or null if this application has no such group. Called at
     /// startup, and later by whichever thread first encounters a group. Calls never overlap.
     /// </param>
     /// <param name="cancellation">Cancels the start.</param>
@@ -111,7 +111,7 @@ public sealed partial class GraftNode
     /// <see cref="NodeOptions.SecretFile"/> and <see cref="NodeOptions.Tls"/> are ignored.
     /// </param>
     /// <param name="machines">
-    /// A factory that returns a group's state machine, or null if this application has no such group. It is called at
+    /// A factory that returns a group's state machine, or null if this application has no such group. Called at
     /// startup, and later by whichever thread first encounters a group. Calls never overlap.
     /// </param>
     /// <param name="cancellation">Cancels the start.</param>
@@ -128,8 +128,8 @@ public sealed partial class GraftNode
         ArgumentNullException.ThrowIfNull(machines);
         options.Validate(hasDisk: true);
 
-        // Loops continue on the context that they started on. On the caller's context, they could end up waiting for a
-        // UI thread to become idle.
+        // Start on the node's scheduling context, because the node's loops continue on the context that they started
+        // on. On the caller's context, they could end up waiting for a UI thread to become idle.
         Task<GraftNode>? starting = null;
         new NodeScheduler(seams.Context).Start(() => starting = StartCoreAsync(options, seams, machines, cancellation));
         return starting!;
@@ -143,11 +143,13 @@ public sealed partial class GraftNode
     )
     {
         var random = new SeededRandom(seams.Seed);
-        bool isBorn = NodeRuntime.FindIdentity(seams.Disk) is null;
-        NodeIdentity? birth = isBorn ? await NodeBootstrap.RunAsync(options, seams, random, cancellation) : null;
+        bool isNewNode = NodeRuntime.FindIdentity(seams.Disk) is null;
+        NodeIdentity? newIdentity = isNewNode
+            ? await NodeBootstrap.RunAsync(options, seams, random, cancellation)
+            : null;
         NodeRuntime runtime = NodeRuntime.Open(
             seams,
-            birth,
+            newIdentity,
             $"process {Environment.ProcessId}",
             options.SegmentBytes,
             options.LogCacheBytes
@@ -179,7 +181,7 @@ public sealed partial class GraftNode
 
             NodeNetwork network = new(runtime, endpoint, seams.Network, random.Fork(), runtime.Fail, seams.Guard);
             node = new GraftNode(runtime, network, options, seams);
-            await node.RunAsync(machines, isBorn, cancellation);
+            await node.RunAsync(machines, isNewNode, cancellation);
             return node;
         }
         catch

@@ -8,11 +8,12 @@ namespace Graft;
 /// <summary>A Raft node, which hosts any number of groups on one log and one port.</summary>
 /// <remarks>
 /// <para>
-/// A node's identity is tied to its data directory, which is initialized with a random node ID and the cluster's ID. A
+/// A node's identity is tied to the data directory, which is initialized with a random node ID and the cluster's ID. A
 /// node whose disk is wiped is a different node. The address is not part of the identity and may change.
 /// </para>
 /// <para>
-/// Dispose the node to stop it. It then transfers leadership, completes pending requests and closes its log cleanly.
+/// To stop the node, dispose it. The node then transfers leadership, completes pending requests and closes the log
+/// cleanly.
 /// </para>
 /// <para>This class is thread-safe.</para>
 /// </remarks>
@@ -24,20 +25,20 @@ public sealed partial class GraftNode : IAsyncDisposable
     // A connection that is silent for longer than this is closed, unless the election timeout calls for a longer limit.
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(3);
 
-    // Long enough to respond to the request that told us to stop.
+    // The delay before a removed node stops. Long enough to respond to the stop request.
     private static readonly TimeSpan StopDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly NodeRuntime _runtime;
     private readonly NodeNetwork _network;
     private readonly NodeOptions _options;
-    private readonly INetwork _bytes;
+    private readonly INetwork _transport;
     private readonly Forwarder _forwarder;
     private readonly LeaderRequests _leaderRequests;
     private readonly MemberReports _reports;
     private readonly NodeAddresses _addresses;
     private readonly GroupRequests _groupRequests;
     private readonly NodeRemovals _removals;
-    private readonly ClusterJoiner _entry;
+    private readonly ClusterJoiner _joiner;
     private readonly NodeMaintenance _maintenance;
     private readonly Leaving _leaving;
     private readonly TaskCompletionSource<Removal> _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -50,7 +51,7 @@ public sealed partial class GraftNode : IAsyncDisposable
 
     private GraftNode(NodeRuntime runtime, NodeNetwork network, NodeOptions options, NodeSeams seams)
     {
-        (_runtime, _network, _options, _bytes) = (runtime, network, options, seams.Network);
+        (_runtime, _network, _options, _transport) = (runtime, network, options, seams.Network);
         _forwarder = new Forwarder(network.Endpoint, runtime.Identity.Node, runtime.Clock);
         _leaderRequests = new LeaderRequests(_forwarder, network.Endpoint, runtime.Clock)
         {
@@ -58,13 +59,16 @@ public sealed partial class GraftNode : IAsyncDisposable
             Writes = new WriteScheduler(seams.Turns),
         };
         CancellationToken stopping = _stopping.Token;
-        _reports = new MemberReports(runtime, network, options, _bytes, seams.Vitals) { OnNotification = seams.Told };
+        _reports = new MemberReports(runtime, network, options, _transport, seams.Vitals)
+        {
+            OnNotification = seams.Told,
+        };
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests);
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
-        var joins = new GroupJoins(runtime, network, _addresses, options, _bytes, Handle, stopping);
+        var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
         _removals = new NodeRemovals(runtime, seams.Disk);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.Join.Count > 0, stopping);
-        _entry = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
+        _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
         _maintenance = new NodeMaintenance(
             runtime,
             network,
@@ -85,7 +89,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     internal NodeRuntime Runtime => _runtime;
 
     /// <summary>
-    /// Gets the node's ID. It is generated randomly when the data directory is initialized, and never changes.
+    /// Gets the node's ID, which is generated randomly when the data directory is initialized and never changes.
     /// </summary>
     public NodeId Id => _runtime.Identity.Node;
 
@@ -98,31 +102,31 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// </summary>
     public NodeAddress Address => _network.Endpoint.ListenAddress;
 
-    /// <summary>Gets how the node entered its cluster at this start.</summary>
-    public NodeOrigin Origin => _entry.Origin;
+    /// <summary>Gets how the node entered the cluster at this start.</summary>
+    public NodeOrigin Origin => _joiner.Origin;
 
     /// <summary>
-    /// Gets the expiration time of this node's certificate, or of its last trusted certificate authority if that is
-    /// earlier. Null if the node uses no certificates.
+    /// Gets the expiration time of this node's certificate, or of the last trusted certificate authority to expire if
+    /// that is earlier. Null if the node uses no certificates.
     /// </summary>
-    public DateTimeOffset? CertificateExpires => _bytes.CertificateExpires;
+    public DateTimeOffset? CertificateExpires => _transport.CertificateExpires;
 
     /// <summary>
-    /// Gets a message for operators if another cluster uses one of this cluster's addresses: either one of its nodes
-    /// responds at a member's address, or it expects one of its members at this node's address. Empty if there is no
-    /// conflict.
+    /// Gets a message for operators if another cluster uses one of this cluster's addresses: either a node of the other
+    /// cluster responds at a member's address, or the other cluster expects a member at this node's address. Empty if
+    /// there is no conflict.
     /// </summary>
     public string AddressConflict => _network.AddressConflict;
 
     /// <summary>
-    /// Gets the number of fsyncs that the log has performed for writes since the node started. Compare it with the
-    /// number of writes in the same period to see how well they are batched.
+    /// Gets the number of fsyncs that the log has performed for writes since the node started. Compare this with the
+    /// number of writes in the same period to see how well writes are batched.
     /// </summary>
     public long LogFlushes => _runtime.LogFlushes;
 
     /// <summary>
     /// Gets messages for operators about this start, such as a torn log tail that was dropped, or corruption and the
-    /// data lost to it. Empty if there is nothing to report.
+    /// resulting data loss. Empty if there is nothing to report.
     /// </summary>
     public IReadOnlyList<string> Notes => _runtime.Notes;
 
@@ -134,12 +138,12 @@ public sealed partial class GraftNode : IAsyncDisposable
 
     /// <summary>
     /// Gets a task that completes when the node learns that it was removed from a group, either from a leader or by
-    /// querying other nodes after a restart. The node is then idle in that group: it does not campaign, and serves only
-    /// local requests. If its removal from its last group included a request to stop, the node stops.
+    /// querying other nodes after a restart. The node is then idle in that group, does not campaign, and serves only
+    /// local requests. If the removal from the node's last group included a stop request, the node stops.
     /// </summary>
     /// <remarks>
-    /// The task reports only the first removal; <see cref="GroupStatus.Removed"/> reports each group. It never
-    /// completes if the node is not removed.
+    /// The task reports only the first removal, and never completes if the node is not removed.
+    /// <see cref="GroupStatus.Removed"/> reports the removal from each group.
     /// </remarks>
     public Task<Removal> Removed => _removed.Task;
 
@@ -170,8 +174,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     public GraftGroup Group() => Group(DefaultGroup);
 
     /// <summary>
-    /// Reauthorizes all connections with <see cref="NodeSeams.Guard"/>, and closes those that it would no longer
-    /// accept. Waits for their work in progress.
+    /// Reauthorizes all connections with <see cref="NodeSeams.Guard"/>, and closes those that the guard no longer
+    /// accepts. Waits for their work in progress.
     /// </summary>
     public void JudgeAgain() => _network.Endpoint.JudgeAgain();
 
@@ -198,16 +202,16 @@ public sealed partial class GraftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates a group in the cluster, unless it already exists. Its initial members and their roles are those of
-    /// <see cref="DefaultGroup"/> at that time.
+    /// Creates a group in the cluster, unless the group already exists. The initial members and their roles are those
+    /// of <see cref="DefaultGroup"/> at that time.
     /// </summary>
     /// <remarks>
     /// <para>
     /// The creation is recorded in the log of <see cref="DefaultGroup"/>, so the group is created only once, even if
-    /// several nodes request it concurrently or repeatedly. A member that is offline starts the group when it returns.
-    /// A member whose application has no state machine for the group counts as offline. A node that joins the cluster
-    /// later joins the group automatically within seconds. To wait for that at startup, or to join as a witness, it
-    /// must list the group in <see cref="NodeOptions.Groups"/>.
+    /// several nodes call this method concurrently or repeatedly. An offline member starts the group after coming back
+    /// online. A member whose application has no state machine for the group counts as offline. A node that joins the
+    /// cluster later joins the group automatically within seconds. To wait for that at startup, or to join as a
+    /// witness, the node must list the group in <see cref="NodeOptions.Groups"/>.
     /// </para>
     /// <para>Writes and reads wait for the group's first leader, as they do during any election.</para>
     /// </remarks>
@@ -233,12 +237,12 @@ public sealed partial class GraftNode : IAsyncDisposable
         CancellationToken cancellation = default
     ) => _groupRequests.CreateAsync(id, timeout, cancellation);
 
-    /// <summary>Deletes a group and all of its data on every node. Its ID cannot be reused.</summary>
+    /// <summary>Deletes a group and all of its data on every node. The group's ID cannot be reused.</summary>
     /// <remarks>
     /// <para>
-    /// The deletion is recorded in the log of <see cref="DefaultGroup"/>. When a member applies it, that member rejects
-    /// further calls to the group, disposes its state machine, and deletes its log and snapshots. A member that is
-    /// offline does so when it returns. Anything written to the group in the meantime is deleted too.
+    /// The deletion is recorded in the log of <see cref="DefaultGroup"/>. A member that applies the deletion rejects
+    /// further calls to the group, disposes the group's state machine, and deletes the group's log and snapshots. An
+    /// offline member does so after coming back online. Anything written to the group in the meantime is deleted too.
     /// </para>
     /// <para>
     /// The application must delete any data that an <see cref="IDiskStateMachine"/> keeps in its own storage.
@@ -270,8 +274,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// </summary>
     /// <param name="timeout">The timeout, which applies to all groups concurrently.</param>
     /// <exception cref="MembershipRefusedException">
-    /// The node cannot leave at least one group, and the message gives the reason. It has left the groups that it
-    /// could. The last voter can never leave.
+    /// The node cannot leave at least one group, and the message gives the reason. The node has left the other groups
+    /// where possible. The last voter can never leave.
     /// </exception>
     /// <exception cref="RejectedException">In at least one group, no leader accepted the change in time.</exception>
     /// <exception cref="UnknownOutcomeException">In at least one group, the change may have been started.</exception>
@@ -287,7 +291,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Queries all members of a group concurrently for their own view of it. Needs neither a leader nor a quorum.
+    /// Queries all members of a group concurrently for their own view of the group. Needs neither a leader nor a
+    /// quorum.
     /// </summary>
     /// <param name="id">The group.</param>
     /// <param name="patience">The timeout for each member. Must be positive.</param>
@@ -310,19 +315,19 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// Sends a notification to the applications on the other members (<see cref="NodeSeams.Told"/>). Works without a
     /// leader. The notification is not stored for members that are down.
     /// </summary>
-    /// <param name="what">An application-defined payload.</param>
-    /// <param name="patience">The timeout for each member. Must be positive.</param>
+    /// <param name="payload">An application-defined payload.</param>
+    /// <param name="timeout">The timeout for each member. Must be positive.</param>
     /// <param name="cancellation">Cancels the call.</param>
     /// <returns>The number of members that accepted the notification.</returns>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
-    internal Task<int> TellMembersAsync(
-        ReadOnlyMemory<byte> what,
-        TimeSpan patience,
+    internal Task<int> NotifyMembersAsync(
+        ReadOnlyMemory<byte> payload,
+        TimeSpan timeout,
         CancellationToken cancellation = default
-    ) => _reports.NotifyAsync(DefaultGroup, Group().Members, what, patience, cancellation);
+    ) => _reports.NotifyAsync(DefaultGroup, Group().Members, payload, timeout, cancellation);
 
     /// <summary>
-    /// Stops the node. It leaves the cluster if configured to (<see cref="NodeOptions.LeaveOnStop"/>), transfers
+    /// Stops the node. The node leaves the cluster if configured to (<see cref="NodeOptions.LeaveOnStop"/>), transfers
     /// leadership, finishes pending work and closes the log cleanly.
     /// </summary>
     /// <remarks>
@@ -392,19 +397,19 @@ public sealed partial class GraftNode : IAsyncDisposable
         await _leaving.HandOverAsync();
     }
 
-    // Close the network. As long as it responds to pings, the quiesced followers of this node's groups keep waiting for
-    // it.
+    // Close the network when the node fails. As long as this node responds to pings, the quiesced followers of the
+    // groups that it leads don't start an election.
     private void OnOver()
     {
         CancelWork();
         _runtime.Scheduler.Start(() => _ = _network.DisposeAsync().AsTask());
     }
 
-    // A separate method, because in an async method the analyzers demand CancelAsync, which leaves the scheduling
-    // context.
+    // A separate method, because in an async method the analyzers require CancelAsync, which runs the callbacks outside
+    // the node's scheduling context.
     private void CancelWork() => _stopping.Cancel();
 
-    private async Task RunAsync(Func<GroupId, IStateMachine?> machines, bool isBorn, CancellationToken cancellation)
+    private async Task RunAsync(Func<GroupId, IStateMachine?> machines, bool isNewNode, CancellationToken cancellation)
     {
         var settings = new GroupSettings
         {
@@ -417,7 +422,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             OutageTimeout = _options.OutagePatience,
         };
 
-        _entry.Bootstrap();
+        _joiner.Bootstrap();
         _runtime.Removed = OnRemoved;
         _runtime.Start(
             _network,
@@ -442,7 +447,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _runtime.Events?.SetName(Id, _addresses.Announced);
         GroupActor? own = _runtime.FindOrCreate(DefaultGroup);
         _maintenance.SettleGroups();
-        GroupActor[] missing = await _entry.RunAsync(own, isBorn, cancellation);
+        GroupActor[] missing = await _joiner.RunAsync(own, isNewNode, cancellation);
         await _network.HandshakesDoneAsync();
         if (Failed is { IsCompletedSuccessfully: true } failed && await failed is OutdatedDirectoryException outdated)
         {
@@ -458,9 +463,9 @@ public sealed partial class GraftNode : IAsyncDisposable
     // Runs in the turn of the group that the node was removed from.
     private void OnRemoved(Removal removal)
     {
-        bool isGone = _removals.Add(removal);
+        bool hasLeftAllGroups = _removals.Add(removal);
         _removed.TrySetResult(removal);
-        if (removal.ShallStop && isGone)
+        if (removal.ShallStop && hasLeftAllGroups)
         {
             _runtime.Scheduler.Start(() => _ = StopSoonAsync());
         }

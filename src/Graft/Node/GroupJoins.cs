@@ -3,11 +3,11 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Joins this node to the groups of its cluster, several at a time.</summary>
+/// <summary>Joins this node to the cluster's groups, several at a time.</summary>
 internal sealed class GroupJoins
 {
-    // Each join waits for its leader's fsyncs, and concurrent joins share them.
-    private const int AtOnce = 32;
+    // The maximum number of concurrent joins. Each join waits for the leader's fsyncs, and concurrent joins share them.
+    private const int ConcurrentJoinsMax = 32;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -18,7 +18,7 @@ internal sealed class GroupJoins
     private readonly NodeNetwork _network;
     private readonly NodeAddresses _addresses;
     private readonly NodeOptions _options;
-    private readonly INetwork _bytes;
+    private readonly INetwork _transport;
     private readonly Func<GroupActor, GraftGroup> _handle;
     private readonly CancellationToken _stopping;
 
@@ -27,10 +27,10 @@ internal sealed class GroupJoins
     private Task _arriving = Task.CompletedTask;
 
     /// <param name="runtime">This node's groups.</param>
-    /// <param name="network">The transport to other nodes.</param>
+    /// <param name="network">The node's network layer.</param>
     /// <param name="addresses">The addresses of this node and others.</param>
     /// <param name="options">The seed nodes and the role to join in.</param>
-    /// <param name="bytes">Connects to nodes that are known only by address.</param>
+    /// <param name="transport">Connects to nodes that are known only by address.</param>
     /// <param name="handle">Returns the public handle of a group.</param>
     /// <param name="stopping">Canceled when the node stops.</param>
     internal GroupJoins(
@@ -38,13 +38,13 @@ internal sealed class GroupJoins
         NodeNetwork network,
         NodeAddresses addresses,
         NodeOptions options,
-        INetwork bytes,
+        INetwork transport,
         Func<GroupActor, GraftGroup> handle,
         CancellationToken stopping
     )
     {
         (_runtime, _network, _addresses) = (runtime, network, addresses);
-        (_options, _bytes, _handle, _stopping) = (options, bytes, handle, stopping);
+        (_options, _transport, _handle, _stopping) = (options, transport, handle, stopping);
     }
 
     private NodeId Self => _runtime.Identity.Node;
@@ -53,17 +53,17 @@ internal sealed class GroupJoins
     /// <exception cref="IOException">A group cannot be joined, or the node was stopped meanwhile.</exception>
     internal async Task JoinAsync(IEnumerable<GroupActor> groups, CancellationToken cancellation)
     {
-        foreach (GroupActor[] some in groups.Chunk(AtOnce))
+        foreach (GroupActor[] batch in groups.Chunk(ConcurrentJoinsMax))
         {
-            using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping);
-            Task[] joining = [.. some.Select(group => JoinOrCancelAsync(group, giveUp))];
+            using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping);
+            Task[] joining = [.. batch.Select(group => JoinOrCancelAsync(group, abort))];
             try
             {
                 await ContextTasks.WhenAllAsync(joining);
             }
             catch (Exception failure) when (_stopping.IsCancellationRequested && !cancellation.IsCancellationRequested)
             {
-                throw new IOException($"{Self} was stopped while it joined. {failure.Message}", failure);
+                throw new IOException($"{Self} was stopped while joining the cluster. {failure.Message}", failure);
             }
         }
     }
@@ -101,7 +101,7 @@ internal sealed class GroupJoins
 
         GroupActor[] next =
         [
-            .. _runtime.FindUnjoined().OrderBy(group => _tried.GetValueOrDefault(group.Id)).Take(AtOnce),
+            .. _runtime.FindUnjoined().OrderBy(group => _tried.GetValueOrDefault(group.Id)).Take(ConcurrentJoinsMax),
         ];
         foreach (GroupActor group in next)
         {
@@ -124,11 +124,11 @@ internal sealed class GroupJoins
         NewJoining(NodeMaintenance.Interval).DescribeAsync(group, learned, cancellation);
 
     // A failed join fails the start, so cancel the others rather than let them continue for a node that won't exist.
-    private async Task JoinOrCancelAsync(GroupActor group, CancellationTokenSource giveUp)
+    private async Task JoinOrCancelAsync(GroupActor group, CancellationTokenSource abort)
     {
         try
         {
-            await JoinAsync(group, Pause, giveUp.Token);
+            await JoinAsync(group, Pause, abort.Token);
         }
         catch (IOException deleted) when (_runtime.IsDeleted(group.Id))
         {
@@ -136,13 +136,13 @@ internal sealed class GroupJoins
         }
         catch
         {
-            Cancel(giveUp);
+            Cancel(abort);
             throw;
         }
     }
 
-    // A separate method, because in an async method the analyzers demand CancelAsync, which leaves the scheduling
-    // context.
+    // A separate method, because in an async method the analyzers require CancelAsync, which runs the callbacks outside
+    // the node's scheduling context.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     // Works through any member. The address is announced first, so that every later leader can reach this node, and
@@ -161,8 +161,8 @@ internal sealed class GroupJoins
 
     private async Task TryJoinAsync(GroupActor group, Membership known)
     {
-        using var late = new CancellationTokenSource(AddTimeout, _runtime.Clock.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _stopping);
+        using var timeout = new CancellationTokenSource(AddTimeout, _runtime.Clock.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stopping);
         Joining joining = NewJoining(Pause);
         foreach (Member member in known.Members.ToArray())
         {
@@ -195,7 +195,7 @@ internal sealed class GroupJoins
             Incarnation = _runtime.Incarnation,
             Credential = _network.Credential,
         };
-        return new Joining(_network.Endpoint, _bytes, caller, _options, Self, _runtime.Clock)
+        return new Joining(_network.Endpoint, _transport, caller, _options, Self, _runtime.Clock)
         {
             Pause = pause,
             Deleted = _runtime.OnDeletionReported,

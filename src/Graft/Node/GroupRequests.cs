@@ -5,7 +5,7 @@ namespace Graft;
 
 /// <summary>Creates and deletes groups through the default group's log.</summary>
 /// <param name="runtime">This node's groups.</param>
-/// <param name="groupOf">Returns a group on this node, starting it if the node doesn't know it yet.</param>
+/// <param name="groupOf">Returns a group on this node, starting the group if necessary.</param>
 /// <param name="defaultTimeout">The timeout for calls that don't specify one.</param>
 internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGroup> groupOf, TimeSpan defaultTimeout)
 {
@@ -18,15 +18,15 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         {
             throw new RejectedException(
                 RejectReason.NoSuchGroup,
-                $"{id} was deleted, and an id is used once. Create another group with an id of its own."
+                $"{id} was deleted, and group IDs cannot be reused. Create the group with a different ID."
             );
         }
 
         GraftGroup group = groupOf(id);
         if (id == GraftNode.DefaultGroup || !group.Members.Members.IsEmpty)
         {
-            // The default group is created with the cluster. A node that has lost its log doesn't know that group's
-            // members yet, and learns them from the others.
+            // The default group is created with the cluster. After losing the log, a node doesn't know that group's
+            // members yet, and learns them from the other nodes.
             return group;
         }
 
@@ -48,8 +48,8 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
             {
                 throw new RejectedException(
                     RejectReason.TimedOut,
-                    $"{id} wasn't created: {GraftNode.DefaultGroup} was changing its members all the time. "
-                        + $"Wait for the change at index {members.Index}."
+                    $"Timed out creating {id}: the membership of {GraftNode.DefaultGroup} kept changing. "
+                        + $"Wait for the change at index {members.Index} to complete, then retry."
                 );
             }
 
@@ -63,7 +63,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         if (id == GraftNode.DefaultGroup)
         {
             throw new ArgumentException(
-                $"{id} is the first group, and its log says which others there are: it can't be deleted.",
+                $"{id} is the default group and cannot be deleted, because its log lists the other groups.",
                 nameof(id)
             );
         }
@@ -97,7 +97,9 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         }
     }
 
-    /// <summary>Creates a group that is configured on the bootstrapping node, retrying until it exists.</summary>
+    /// <summary>
+    /// Creates a group that is configured on the bootstrapping node, retrying until the group exists.
+    /// </summary>
     internal async Task CreateLateAsync(GroupActor group, CancellationToken stopping)
     {
         while (true)
@@ -121,8 +123,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         }
     }
 
-    // Returns null if the members have changed since they were listed. The leader checks this when it appends the
-    // entry.
+    // Returns null if the members have changed since they were listed. The leader checks this when appending the entry.
     private async Task<LogIndex?> TryCreateAsync(
         GroupId id,
         Membership members,

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Graft;
 
-/// <summary>Joins a new node to its cluster through any member that responds.</summary>
+/// <summary>Joins a new node to the cluster through any member that responds.</summary>
 internal sealed partial class Joining(
     Endpoint endpoint,
     INetwork network,
@@ -15,14 +15,14 @@ internal sealed partial class Joining(
 )
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan PauseUnanswered = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SeedRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<NodeId, NodeAddress> _known = [];
     private bool _hasReported;
     private string _refusal = "";
 
-    // The role that the cluster had already given this node. The node may have been promoted or demoted, and then have
-    // lost its log.
+    // The role that the cluster had already given this node, which may differ from the requested role: the node may
+    // have been promoted or demoted before losing the log.
     private MemberRole? _priorRole;
 
     /// <summary>The delay between two attempts.</summary>
@@ -47,10 +47,10 @@ internal sealed partial class Joining(
     {
         var clock = new NodeClock(seams.Time);
         Instant deadline = clock.Now + options.JoinTimeout;
-        string said = "";
+        string lastLogged = "";
         while (true)
         {
-            List<string> answers = [];
+            List<string> errors = [];
             foreach (NodeAddress address in options.Join)
             {
                 try
@@ -66,26 +66,26 @@ internal sealed partial class Joining(
                 }
                 catch (IOException failure) when (failure is not HelloRefusedException { Refusal.IsPassing: false })
                 {
-                    answers.Add($"{address}: {failure.Message}");
+                    errors.Add($"{address}: {failure.Message}");
                 }
             }
 
-            string all = string.Join(" ", answers);
+            string all = string.Join(" ", errors);
             if (clock.Now >= deadline)
             {
                 throw new IOException(
-                    $"Nobody of the cluster to join answered in {options.JoinTimeout.TotalSeconds:0.#} s. {all}"
+                    $"No node of the cluster to join responded within {options.JoinTimeout.TotalSeconds:0.#} s. {all}"
                 );
             }
 
             // Don't log the same errors repeatedly.
-            if (options.Logger is { } logger && all != said)
+            if (options.Logger is { } logger && all != lastLogged)
             {
                 Log.Unanswered(logger, all);
-                said = all;
+                lastLogged = all;
             }
 
-            await Task.Delay(PauseUnanswered, seams.Time, cancellation);
+            await Task.Delay(SeedRetryDelay, seams.Time, cancellation);
         }
     }
 
@@ -95,15 +95,17 @@ internal sealed partial class Joining(
     /// <summary>Called if the cluster has deleted the group to join.</summary>
     internal Action<GroupId>? Deleted { get; init; }
 
-    /// <summary>Announces this node, adds it to the group, and waits until it has the requested role.</summary>
+    /// <summary>
+    /// Announces this node's address, adds the node to the group, and waits until the node has the requested role.
+    /// </summary>
     /// <param name="group">The local group, which is still empty.</param>
     /// <param name="roster">The group's membership client.</param>
     /// <param name="address">This node's address.</param>
     /// <param name="learned">Receives the addresses of other nodes.</param>
     /// <param name="cancellation">Cancels the join.</param>
     /// <exception cref="IOException">
-    /// The join timed out or can no longer succeed. The message describes how far it got. If the node became a member,
-    /// it can be removed again.
+    /// The join timed out or can no longer succeed. The message describes the progress made. A node that had already
+    /// become a member can be removed again.
     /// </exception>
     internal async Task RunAsync(
         GroupActor group,
@@ -114,7 +116,7 @@ internal sealed partial class Joining(
     )
     {
         Instant deadline = clock.Now + options.JoinTimeout;
-        string progress = "Nobody has answered yet.";
+        string progress = "No node has responded yet.";
         bool isAdded = false;
         while (!HasTargetRole(group))
         {
@@ -122,14 +124,15 @@ internal sealed partial class Joining(
             if (group.IsStopped || group.WhyRemoved is not null)
             {
                 throw new IOException(
-                    $"{self} won't join {group.Id}. {(group.WhyRemoved is { } removed ? removed.Message : "The group has ended on this node.")}"
+                    $"{self} cannot join {group.Id}. "
+                        + $"{(group.WhyRemoved is { } removed ? removed.Message : "The group has stopped on this node.")}"
                 );
             }
 
             if (clock.Now >= deadline)
             {
                 throw new IOException(
-                    $"{self} hasn't joined {group.Id} in {options.JoinTimeout.TotalSeconds:0} s. {progress}"
+                    $"{self} failed to join {group.Id} within {options.JoinTimeout.TotalSeconds:0} s. {progress}"
                 );
             }
 
@@ -155,8 +158,8 @@ internal sealed partial class Joining(
         }
     }
 
-    // A member that has lost its log is contacted by the current members, so use those too. All of its configured seeds
-    // may have been removed.
+    // The current members contact a member that has lost its log, so use their addresses too. All of the configured
+    // seed nodes may have been removed.
     private void KnowMembersOf(GroupView view)
     {
         foreach (NodeId node in view.Membership.Members.ToArray().Select(static member => member.Id))
@@ -178,11 +181,11 @@ internal sealed partial class Joining(
         }
     }
 
-    // Returns the progress message to use if the join times out. A node that is too slow keeps going, because it may
-    // still catch up.
+    // Returns the progress message to use if the join times out. A slow node keeps waiting, because catching up may
+    // still succeed.
     private async Task<string> FollowAsync(Roster roster, Instant deadline, CancellationToken cancellation)
     {
-        string progress = "It's a member, and is catching up.";
+        string progress = "The node is a member and is catching up.";
         try
         {
             await foreach (CatchUpProgress step in roster.FollowAsync(self, cancellation))
@@ -196,9 +199,9 @@ internal sealed partial class Joining(
                 }
             }
         }
-        catch (RejectedException refused)
+        catch (RejectedException rejection)
         {
-            progress = refused.Message;
+            progress = rejection.Message;
         }
 
         return progress;
@@ -235,14 +238,15 @@ internal sealed partial class Joining(
             // An uncommitted configuration may be replaced by one without this node, which must then ask again.
             return (
                 !info.IsChanging || Planted.JoinedUncommitted,
-                info.IsChanging ? "It's being made a member." : "It's a member, and is catching up."
+                info.IsChanging ? "The node is being added as a member." : "The node is a member and is catching up."
             );
         }
 
-        // The bootstrapping node may have announced its address in only one group.
+        // The leader's address may be unknown, because the bootstrapping node may have announced the address in only
+        // one group.
         if (info.Leader is not { } leader || !IsReachable(leader))
         {
-            return (false, $"{group} has no leader, or nobody says where it is.");
+            return (false, $"{group} has no leader, or the leader's address is unknown.");
         }
 
         MembershipChange change = options.JoinAs switch
@@ -267,19 +271,19 @@ internal sealed partial class Joining(
             {
                 return FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
                     ? (false, Refused(group, failure))
-                    : (false, $"{leader} refused (status {reply.Status:x}).");
+                    : (false, $"{leader} rejected the request (status {reply.Status:x}).");
             }
         }
-        catch (CallException unanswered)
+        catch (CallException exception)
         {
-            return (Planted.JoinedUncommitted, unanswered.Message);
+            return (Planted.JoinedUncommitted, exception.Message);
         }
 
-        return (true, "It's a member, and is catching up.");
+        return (true, "The node is a member and is catching up.");
     }
 
-    // These refusals last until other members arrive. Log the reason, because the operator would otherwise see nothing
-    // happen.
+    // Logs rejections that persist until the membership or the set of reachable members changes. Otherwise the join
+    // would appear to hang for no reason.
     private string Refused(GroupId group, in FailureReply failure)
     {
         bool isLasting =
@@ -303,7 +307,7 @@ internal sealed partial class Joining(
         CancellationToken cancellation
     )
     {
-        string progress = "Nobody has answered yet.";
+        string progress = "No node has responded yet.";
         GroupInfo? found = null;
         foreach (NodeAddress address in (NodeAddress[])[.. options.Join, .. _known.Values])
         {
@@ -337,7 +341,7 @@ internal sealed partial class Joining(
                     AdvertiseAddress(info.Membership);
                     if (info.Leader is { } leader)
                     {
-                        // A witness may know the leader but not its address. In that case, try the next node.
+                        // A witness may know the leader but not the leader's address. In that case, try the next node.
                         found = info;
                         if (info.Membership.Contains(self) || IsReachable(leader))
                         {
@@ -365,8 +369,9 @@ internal sealed partial class Joining(
 
     private bool IsReachable(NodeId node) => _known.ContainsKey(node) || endpoint.FindAddress?.Invoke(node) is not null;
 
-    // An earlier incarnation of this node was added and then died, perhaps at another address. The others look for it
-    // there, and may be unable to elect a leader without its vote. Opening a link tells them the current address.
+    // An earlier incarnation of this node may have been added and then crashed, perhaps at another address. The other
+    // members keep dialing that address, and may be unable to elect a leader without this node's vote. Opening a link
+    // gives them the current address.
     private void AdvertiseAddress(Membership members)
     {
         if (!members.Contains(self))
@@ -391,10 +396,10 @@ internal sealed partial class Joining(
 
     private static partial class Log
     {
-        [LoggerMessage(1007, LogLevel.Warning, "Nobody of the cluster to join has answered yet; trying on. {Answers}")]
+        [LoggerMessage(1007, LogLevel.Warning, "No node of the cluster to join has responded yet; retrying. {Answers}")]
         internal static partial void Unanswered(ILogger logger, string answers);
 
-        [LoggerMessage(1010, LogLevel.Warning, "{Node} can't be added to {Group} yet; trying on. {Reason}")]
+        [LoggerMessage(1010, LogLevel.Warning, "{Node} can't be added to {Group} yet; retrying. {Reason}")]
         internal static partial void NotAdded(ILogger logger, NodeId node, GroupId group, string reason);
     }
 }

@@ -4,7 +4,7 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Ends a node's participation in its groups, by leaving them or by transferring leadership of those that it leads.
+/// Ends a node's participation in groups, by leaving them or by transferring leadership to other nodes.
 /// </summary>
 internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
 {
@@ -17,7 +17,7 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
     internal string? Outcome { get; private set; }
 
     /// <summary>Leaves all groups concurrently, so that a leaderless group cannot use up the others' time.</summary>
-    /// <returns>Each group with the reason that the node is still a member, or null if it has left.</returns>
+    /// <returns>Each group with the reason that the node is still a member, or null if the node has left.</returns>
     internal Task<(GroupId Group, GraftException? Failure)[]> LeaveAllAsync(TimeSpan timeout) =>
         ContextTasks.WhenAllAsync(
             runtime
@@ -30,16 +30,17 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
     internal async Task TryLeaveAsync(TimeSpan timeout)
     {
         (GroupId Group, GraftException? Failure)[] left = await LeaveAllAsync(timeout);
-        string[] stays =
+        string[] failures =
         [
             .. left.Where(static each => each.Failure is not null)
                 .Select(each => DescribeStay(each.Group, each.Failure!, left.Length > 1)),
         ];
-        IEnumerable<GroupId> gone = left.Where(static each => each.Failure is null).Select(static each => each.Group);
+        IEnumerable<GroupId> leftGroups = left.Where(static each => each.Failure is null)
+            .Select(static each => each.Group);
         Outcome =
-            stays.Length == 0 ? $"{Self} has left its cluster."
-            : stays.Length == left.Length ? string.Join(" ", stays)
-            : $"{Self} has left {string.Join(", ", gone)}. {string.Join(" ", stays)}";
+            failures.Length == 0 ? $"{Self} has left the cluster."
+            : failures.Length == left.Length ? string.Join(" ", failures)
+            : $"{Self} has left {string.Join(", ", leftGroups)}. {string.Join(" ", failures)}";
     }
 
     /// <summary>
@@ -97,7 +98,7 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
     {
         string of = isOneOfMany ? $" of {group}" : "";
         return failure is MembershipRefusedException { Refusal: MembershipRefusal.NoVoterLeft }
-            ? $"{Self} is the last voter{of} and stays a member."
-            : $"{Self} couldn't leave and stays a member{of}, as far as it knows. {failure.Message}";
+            ? $"{Self} is the last voter{of} and remains a member."
+            : $"{Self} failed to leave and still considers itself a member{of}. {failure.Message}";
     }
 }

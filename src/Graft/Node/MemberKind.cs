@@ -10,7 +10,7 @@ public enum MemberKind
     Learner,
 
     /// <summary>
-    /// Votes but stores no commands. It helps to form a quorum, but has no state to serve requests from.
+    /// Votes but stores no commands. A witness counts toward the quorum, but has no state to serve requests from.
     /// </summary>
     Witness,
 }

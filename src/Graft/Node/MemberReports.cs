@@ -4,29 +4,29 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Collects each group member's own view of the group and of its health, and provides the same for this node.
+/// Collects each member's health report and view of a group, and provides the same for this node.
 /// </summary>
 internal sealed class MemberReports
 {
     private readonly NodeRuntime _runtime;
     private readonly NodeNetwork _network;
     private readonly NodeOptions _options;
-    private readonly INetwork _bytes;
+    private readonly INetwork _transport;
 
     /// <param name="runtime">The node's groups.</param>
-    /// <param name="network">The transport to other members.</param>
+    /// <param name="network">The node's network layer.</param>
     /// <param name="options">Provides the node's name.</param>
-    /// <param name="bytes">Provides the node's certificate.</param>
+    /// <param name="transport">Provides the node's certificate.</param>
     /// <param name="vitals">The application's health report for this node, or null to use the default.</param>
     internal MemberReports(
         NodeRuntime runtime,
         NodeNetwork network,
         NodeOptions options,
-        INetwork bytes,
+        INetwork transport,
         Func<ValueTask<NodeVitals>>? vitals
     )
     {
-        (_runtime, _network, _options, _bytes) = (runtime, network, options, bytes);
+        (_runtime, _network, _options, _transport) = (runtime, network, options, transport);
         Vitals = vitals ?? DescribeSelfAsync;
     }
 
@@ -39,32 +39,32 @@ internal sealed class MemberReports
     private NodeId Self => _runtime.Identity.Node;
 
     /// <summary>Sends a notification to the applications on all other members.</summary>
-    /// <returns>The number of members that accepted it.</returns>
+    /// <returns>The number of members that accepted the notification.</returns>
     internal async Task<int> NotifyAsync(
         GroupId group,
         Membership members,
-        ReadOnlyMemory<byte> what,
-        TimeSpan patience,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
-        List<Task<bool>> told = [];
+        List<Task<bool>> notifications = [];
         foreach (Member member in members.Members)
         {
             if (member.Id != Self)
             {
-                told.Add(NotifyAsync(group, member.Id, what, patience, cancellation));
+                notifications.Add(NotifyAsync(group, member.Id, payload, timeout, cancellation));
             }
         }
 
-        return (await ContextTasks.WhenAllAsync(told)).Count(static one => one);
+        return (await ContextTasks.WhenAllAsync(notifications)).Count(static isAccepted => isAccepted);
     }
 
     private async Task<bool> NotifyAsync(
         GroupId group,
         NodeId node,
-        ReadOnlyMemory<byte> what,
-        TimeSpan patience,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
@@ -74,8 +74,8 @@ internal sealed class MemberReports
                 node,
                 CallMethod.Tell,
                 group,
-                what,
-                patience,
+                payload,
+                timeout,
                 hops: 0,
                 cancellation
             );
@@ -91,21 +91,21 @@ internal sealed class MemberReports
     internal Task<MemberReport[]> QueryAsync(
         GroupId group,
         Membership members,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
-        List<Task<MemberReport>> asked = [];
+        List<Task<MemberReport>> queries = [];
         foreach (Member member in members.Members)
         {
-            asked.Add(member.Id == Self ? ReportAsync(group) : QueryAsync(group, member.Id, patience, cancellation));
+            queries.Add(member.Id == Self ? ReportAsync(group) : QueryAsync(group, member.Id, timeout, cancellation));
         }
 
-        return ContextTasks.WhenAllAsync(asked);
+        return ContextTasks.WhenAllAsync(queries);
     }
 
-    // The default health report. It shows every operator of the cluster whether this node's state machines have halted
-    // or diverged.
+    // The default health report, which shows the cluster's operators whether this node's state machines have halted or
+    // diverged.
     private async ValueTask<NodeVitals> DescribeSelfAsync()
     {
         string trouble = "";
@@ -124,7 +124,7 @@ internal sealed class MemberReports
             Trouble = trouble,
             IsHalted = isHalted,
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
-            CertificateExpires = _bytes.CertificateExpires,
+            CertificateExpires = _transport.CertificateExpires,
             AddressConflict = _network.AddressConflict,
         };
     }
@@ -136,20 +136,20 @@ internal sealed class MemberReports
             GroupInfo known = await _runtime.Find(id)!.DescribeAsync();
             return new MemberReport(Self, known, await Vitals(), null);
         }
-        catch (RejectedException ended)
+        catch (RejectedException rejection)
         {
-            return new MemberReport(Self, null, null, ended.Message);
+            return new MemberReport(Self, null, null, rejection.Message);
         }
     }
 
     private async Task<MemberReport> QueryAsync(
         GroupId id,
         NodeId node,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
-        Instant deadline = _runtime.Clock.Now + patience;
+        Instant deadline = _runtime.Clock.Now + timeout;
         GroupInfo? known = null;
         try
         {
@@ -158,14 +158,14 @@ internal sealed class MemberReports
                 CallMethod.Describe,
                 id,
                 default,
-                patience,
+                timeout,
                 hops: 0,
                 cancellation
             );
             known = reply.Status == ReplyStatus.Done ? GroupInfo.TryRead(reply.Body.Span) : null;
             if (known is null or { IsDeleted: true })
             {
-                return new MemberReport(node, null, null, $"{node} doesn't know {id}.");
+                return new MemberReport(node, null, null, $"{node} does not host {id}.");
             }
 
             TimeSpan left = WaitTime.Clamp(deadline - _runtime.Clock.Now);
@@ -181,9 +181,9 @@ internal sealed class MemberReports
             NodeVitals? vitals = reply.Status == ReplyStatus.Done ? NodeVitals.TryRead(reply.Body.Span) : null;
             return new MemberReport(node, known, vitals, null);
         }
-        catch (CallException unanswered)
+        catch (CallException exception)
         {
-            return new MemberReport(node, known, null, known is null ? unanswered.Message : null);
+            return new MemberReport(node, known, null, known is null ? exception.Message : null);
         }
     }
 }

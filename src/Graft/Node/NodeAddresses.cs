@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Announces this node's address to its groups, and learns other nodes' addresses from them.</summary>
+/// <summary>Announces this node's address to the groups, and learns other nodes' addresses from them.</summary>
 internal sealed class NodeAddresses(
     NodeRuntime runtime,
     NodeNetwork network,
@@ -18,7 +18,7 @@ internal sealed class NodeAddresses(
     internal NodeAddress Own => options.Advertised ?? network.Endpoint.ListenAddress;
 
     /// <summary>
-    /// The string to record in the log for this node: its address, prefixed with its name if it has one.
+    /// The string to record in the log for this node: the address, prefixed with the name if one is configured.
     /// </summary>
     internal string Announced => options.Name is { } name ? $"{name}@{Own}" : Own.ToString();
 
@@ -51,12 +51,12 @@ internal sealed class NodeAddresses(
     }
 
     /// <summary>
-    /// Announces this node to each group that has a different address or name for it, so that the next leader can reach
-    /// it. Does so only once per start, because a later change is deliberate.
+    /// Announces this node to each group that has recorded a different address or name, so that the next leader can
+    /// reach the node. Does so only once per start, because a later change is deliberate.
     /// </summary>
     /// <remarks>
     /// A missing address or name is announced again: a removal deletes both, and a node that was re-added immediately
-    /// may not notice that it was removed.
+    /// may not notice the removal.
     /// </remarks>
     /// <returns>Whether all groups now have the address.</returns>
     internal async Task<bool> IsAnnouncedAsync(CancellationToken stopping)
@@ -106,12 +106,12 @@ internal sealed class NodeAddresses(
         return true;
     }
 
-    // A node without a configured name keeps the name that it is already known by.
-    private bool IsAnnounced(string said, bool isRepeated)
+    // A node without a configured name keeps the name that is already recorded.
+    private bool IsAnnounced(string recorded, bool isRepeated)
     {
-        (string name, string address) = NodeAddress.Divide(said);
+        (string name, string address) = NodeAddress.Divide(recorded);
         return isRepeated
             ? address.Length > 0 && (options.Name is null || name.Length > 0)
-            : (options.Name is null ? address : said) == Announced;
+            : (options.Name is null ? address : recorded) == Announced;
     }
 }

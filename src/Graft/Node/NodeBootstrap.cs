@@ -6,7 +6,7 @@ namespace Graft;
 /// <summary>Determines the node ID and cluster ID for an empty data directory.</summary>
 internal static class NodeBootstrap
 {
-    /// <summary>Generates the node's ID. The log writes it before anything else, and it never changes.</summary>
+    /// <summary>Generates the node's ID, which is written to disk before anything else and never changes.</summary>
     /// <exception cref="ArgumentException">The options specify neither bootstrapping nor joining a cluster.</exception>
     /// <exception cref="FoundingRefusedException">An existing cluster has a member at this address.</exception>
     /// <exception cref="IOException">No node of the cluster to join responded in time.</exception>
@@ -27,8 +27,8 @@ internal static class NodeBootstrap
         if (options.Join.Count == 0)
         {
             throw new ArgumentException(
-                "The data directory is empty. Found: start a new cluster with this node. "
-                    + "Join: the addresses of a cluster to join.",
+                "The data directory is empty. Set the Found option to bootstrap a new cluster, or set the Join "
+                    + "option to the addresses of an existing cluster.",
                 nameof(options)
             );
         }
@@ -36,8 +36,8 @@ internal static class NodeBootstrap
         return new NodeIdentity(await Joining.FindClusterAsync(options, seams, cancellation), node);
     }
 
-    // A node that lost its disk would bootstrap a second cluster. Its old cluster keeps trying to reach it, so listen
-    // for that first.
+    // A node that was restarted with an empty disk would bootstrap a second cluster. The old cluster keeps dialing this
+    // address, so listen for such connections first.
     private static async Task ListenForClusterAsync(
         NodeOptions options,
         NodeSeams seams,

@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>A running node's background maintenance of its groups, addresses and links.</summary>
+/// <summary>A running node's background maintenance of groups, addresses and links.</summary>
 internal sealed class NodeMaintenance(
     NodeRuntime runtime,
     NodeNetwork network,
@@ -35,7 +35,7 @@ internal sealed class NodeMaintenance(
     /// <param name="missing">The configured groups that the node is not yet a member of.</param>
     internal void Begin(GroupActor[] missing) => _watching = WatchAsync(missing);
 
-    /// <summary>Completes shortly after the node is told to stop.</summary>
+    /// <summary>Completes shortly after the node begins to stop.</summary>
     internal async Task EndAsync()
     {
         await _settling;
@@ -65,8 +65,8 @@ internal sealed class NodeMaintenance(
             // This includes groups that have started since the last round.
             if (!await addresses.IsAnnouncedAsync(stopping) && options.Join.Count > 0)
             {
-                // Peers that look for this node at its old address can't tell it theirs, and its own log may not
-                // contain them yet.
+                // Peers that dial this node's old address never connect, so their own addresses stay unknown here, and
+                // the local log may not contain them yet.
                 await joins.QuerySeedsAsync(GraftNode.DefaultGroup, network.Learn, stopping);
             }
 
@@ -83,7 +83,7 @@ internal sealed class NodeMaintenance(
     // query.
     private async Task<IReadOnlyCollection<GroupId>?> QueryGroupsAsync(GroupActor first, CancellationToken cancellation)
     {
-        bool isAnybodyKnown = false;
+        bool hasKnownAddress = false;
         foreach (Member member in first.View.Membership.Members.ToArray())
         {
             if (member.Id == runtime.Identity.Node || member.IsWitness || network.AddressOf(member.Id) is null)
@@ -91,7 +91,7 @@ internal sealed class NodeMaintenance(
                 continue;
             }
 
-            isAnybodyKnown = true;
+            hasKnownAddress = true;
             try
             {
                 CallReply reply = await network.Endpoint.CallAsync(
@@ -114,7 +114,7 @@ internal sealed class NodeMaintenance(
             }
         }
 
-        if (!isAnybodyKnown && options.Join.Count > 0)
+        if (!hasKnownAddress && options.Join.Count > 0)
         {
             await joins.QuerySeedsAsync(GraftNode.DefaultGroup, network.Learn, cancellation);
         }

@@ -6,14 +6,14 @@ namespace Graft;
 
 /// <summary>Options for starting a node. An out-of-range value fails the start before anything is written.</summary>
 /// <remarks>
-/// Every node option is declared here, with its default, and is checked by <see cref="Validate"/>.
-/// <see cref="GraftOptions"/> and the server's options forward their values to an instance of this class.
+/// Every node option and default is declared here, and is checked by <see cref="Validate"/>. <see cref="GraftOptions"/>
+/// and the server's options forward their values to an instance of this class.
 /// </remarks>
 public sealed class NodeOptions
 {
     /// <summary>
-    /// Gets or sets the directory for the node's log and snapshots. Only one process can use it at a time. Required
-    /// unless <see cref="NodeSeams.Disk"/> is supplied.
+    /// Gets or sets the directory for the node's log and snapshots. Only one process can use the directory at a time.
+    /// Required unless <see cref="NodeSeams.Disk"/> is supplied.
     /// </summary>
     public string? DataDirectory { get; set; }
 
@@ -24,7 +24,7 @@ public sealed class NodeOptions
     public NodeAddress Listen { get; set; } = new("127.0.0.1", 0);
 
     /// <summary>
-    /// Gets or sets the address at which other nodes reach this one, if it differs from <see cref="Listen"/>, for
+    /// Gets or sets the address at which other nodes reach this one, if different from <see cref="Listen"/>, for
     /// example in a container or behind a router. Required if the node listens on 0.0.0.0 or [::].
     /// </summary>
     public NodeAddress? Advertised { get; set; }
@@ -68,8 +68,8 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets whether to bootstrap the cluster immediately. Otherwise the node first listens for about six
-    /// seconds to detect an existing cluster that has a member at its address, except on a loopback address or port 0.
-    /// Set this to replace a cluster deliberately.
+    /// seconds to detect an existing cluster that has a member at the same address, except on a loopback address or
+    /// port 0. Set this to replace a cluster deliberately.
     /// </summary>
     public bool ForceNew { get; set; }
 
@@ -87,18 +87,18 @@ public sealed class NodeOptions
     public IList<NodeAddress> Join { get; private set; } = [];
 
     /// <summary>
-    /// Gets or sets the role in which the node joins. A voter catches up on all data before it starts voting.
+    /// Gets or sets the role in which the node joins. A voter catches up on all data before starting to vote.
     /// </summary>
     public MemberKind JoinAs { get; set; } = MemberKind.Voter;
 
     /// <summary>
-    /// Gets or sets a receiver for catch-up progress while the node joins. It is called up to ten times per second for
-    /// each group.
+    /// Gets or sets a receiver for catch-up progress while the node joins. Called up to ten times per second for each
+    /// group.
     /// </summary>
     public IProgress<CatchUpProgress>? JoinProgress { get; set; }
 
     /// <summary>
-    /// Gets or sets whether the node removes itself from its cluster on a clean shutdown, transferring leadership
+    /// Gets or sets whether the node removes itself from the cluster on a graceful shutdown, transferring leadership
     /// first. The last voter cannot leave and simply stops, as does a node that cannot leave within
     /// <see cref="LeaveTimeout"/>.
     /// </summary>
@@ -129,21 +129,21 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets how long a call waits when too few voters are reachable to elect a leader. The call is then
-    /// rejected with a message that names the missing voters. By default a call waits for its full timeout, so that it
+    /// rejected with a message that lists the missing voters. By default a call waits for the full call timeout, which
     /// can outlast a restart of several nodes. Must not be negative.
     /// </summary>
     public TimeSpan OutagePatience { get; set; } = TimeSpan.MaxValue;
 
     /// <summary>
-    /// Gets or sets how long joining a group may take before the start fails. It applies to waiting for a member to
-    /// respond, and then to catching up on all data. Must be positive. If the node was added before the timeout, it
-    /// remains a member and can be removed.
+    /// Gets or sets how long joining a group may take before the start fails. The timeout applies to waiting for a
+    /// member to respond, and then to catching up on all data. Must be positive. A node that was added before the
+    /// timeout remains a member and can be removed.
     /// </summary>
     public TimeSpan JoinTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Gets or sets the maximum command size in bytes, up to 7 MiB. Must not exceed an eighth of
-    /// <see cref="LogCacheBytes"/> or a quarter of <see cref="SegmentBytes"/>, so raise those first.
+    /// Gets or sets the maximum command size in bytes, up to 7 MiB. This size plus 128 bytes must not exceed an eighth
+    /// of <see cref="LogCacheBytes"/> or a quarter of <see cref="SegmentBytes"/>, so raise those first.
     /// </summary>
     /// <remarks>Every node holds each command in memory, and later commands wait while a large one is sent.</remarks>
     public int CommandBytesMax { get; set; } = 1 << 20;
@@ -174,12 +174,12 @@ public sealed class NodeOptions
     /// <summary>
     /// Gets or sets how far this node's clock may be ahead of most voters' clocks. Beyond that, the node gives up
     /// leadership and logs event 1214. The time that state machines see never goes backwards, so a single clock that is
-    /// years ahead would otherwise make it wrong for years.
+    /// years ahead would otherwise distort that time for years.
     /// </summary>
     public TimeSpan ClockBound { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets or sets a callback for conditions that need an operator's action. It may be called on any thread and should
+    /// Gets or sets a callback for alerts that need an operator's action. The callback may run on any thread and should
     /// return quickly.
     /// </summary>
     public Action<GroupAlarm>? OnAlarm { get; set; }
@@ -234,54 +234,61 @@ public sealed class NodeOptions
     /// </exception>
     public void Validate(bool hasDisk = false)
     {
-        List<string> wrong = [];
+        List<string> errors = [];
         Require(
             hasDisk || !string.IsNullOrWhiteSpace(DataDirectory),
-            "DataDirectory: the directory for log and snapshots is required."
+            "DataDirectory must be set to the directory for the log and snapshots."
         );
         Require(
             Advertised is null ? !Listen.IsAny : !Advertised.Value.IsAny,
-            $"Advertised must say where other nodes reach this one: {Advertised ?? Listen} is every address of a machine, and so of theirs."
+            "Advertised must be set to an address at which other nodes can reach this node; "
+                + $"{Advertised ?? Listen} is a wildcard address."
         );
         Require(
             Name is null || NodeAddress.IsName(Name),
-            $"Name ('{Name}') must have 1 to {NodeAddress.NameMax} letters, digits, dots, hyphens or underscores, and nothing else."
+            $"Name ('{Name}') must consist of 1 to {NodeAddress.NameMax} letters, digits, dots, hyphens or underscores."
         );
-        Require(ClientConnectionsMax > 0, $"ClientConnectionsMax ({ClientConnectionsMax}) must be above zero.");
+        Require(ClientConnectionsMax > 0, $"ClientConnectionsMax ({ClientConnectionsMax}) must be positive.");
         Require(
             ElectionTimeout >= TimeSpan.FromMilliseconds(50) && ElectionTimeout <= TimeSpan.FromMinutes(1),
-            $"ElectionTimeout ({ElectionTimeout}) must lie between 50 ms and a minute."
+            $"ElectionTimeout ({ElectionTimeout}) must be between 50 ms and 1 minute."
         );
-        Require(DefaultTimeout > TimeSpan.Zero, $"DefaultTimeout ({DefaultTimeout}) must be above zero.");
-        Require(OutagePatience >= TimeSpan.Zero, $"OutagePatience ({OutagePatience}) must not be below zero.");
-        Require(JoinTimeout > TimeSpan.Zero, $"JoinTimeout ({JoinTimeout}) must be above zero.");
-        Require(LeaveTimeout > TimeSpan.Zero, $"LeaveTimeout ({LeaveTimeout}) must be above zero.");
+        Require(DefaultTimeout > TimeSpan.Zero, $"DefaultTimeout ({DefaultTimeout}) must be positive.");
+        Require(OutagePatience >= TimeSpan.Zero, $"OutagePatience ({OutagePatience}) must not be negative.");
+        Require(JoinTimeout > TimeSpan.Zero, $"JoinTimeout ({JoinTimeout}) must be positive.");
+        Require(LeaveTimeout > TimeSpan.Zero, $"LeaveTimeout ({LeaveTimeout}) must be positive.");
         Require(
             CommandBytesMax is > 0 and <= 7 << 20,
-            $"CommandBytesMax ({CommandBytesMax}) must lie between 1 and {7 << 20}: a command has to fit a message."
+            $"CommandBytesMax ({CommandBytesMax}) must be between 1 and {7 << 20}, because a command must fit in "
+                + "one network message."
         );
         Require(
             CommandBytesMax + 128 <= Math.Min(LogCacheBytes / 8, SegmentBytes / 4),
-            $"CommandBytesMax ({CommandBytesMax}) must be at most an eighth of LogCacheBytes ({LogCacheBytes}) and a quarter of SegmentBytes ({SegmentBytes})."
+            $"CommandBytesMax ({CommandBytesMax}) plus 128 bytes must be at most an eighth of LogCacheBytes "
+                + $"({LogCacheBytes}) and a quarter of SegmentBytes ({SegmentBytes})."
         );
-        Require(ClockBound > TimeSpan.Zero, $"ClockBound ({ClockBound}) must be above zero.");
-        Require(SnapshotLogBytes > 0, $"SnapshotLogBytes ({SnapshotLogBytes}) must be above zero.");
-        Require(CompareInterval >= TimeSpan.Zero, $"CompareInterval ({CompareInterval}) must not be below zero.");
+        Require(ClockBound > TimeSpan.Zero, $"ClockBound ({ClockBound}) must be positive.");
+        Require(SnapshotLogBytes > 0, $"SnapshotLogBytes ({SnapshotLogBytes}) must be positive.");
+        Require(CompareInterval >= TimeSpan.Zero, $"CompareInterval ({CompareInterval}) must not be negative.");
         Require(
             Tls is not { AllowsPlain: true, RequiresClientCertificate: true },
-            "Tls: AllowsPlain and RequiresClientCertificate exclude each other. Who connects without TLS shows none."
+            "Tls: AllowsPlain and RequiresClientCertificate are mutually exclusive, because a client that connects "
+                + "without TLS presents no certificate."
         );
-        Require(!Found || Join.Count == 0, "Found and Join exclude each other: a node founds a cluster or joins one.");
-        if (wrong.Count > 0)
+        Require(
+            !Found || Join.Count == 0,
+            "Found and Join are mutually exclusive: a node either bootstraps a cluster or joins one."
+        );
+        if (errors.Count > 0)
         {
-            throw new ArgumentException(string.Join(" ", wrong), paramName: null);
+            throw new ArgumentException(string.Join(" ", errors), paramName: null);
         }
 
         void Require(bool holds, string rule)
         {
             if (!holds)
             {
-                wrong.Add(rule);
+                errors.Add(rule);
             }
         }
     }

@@ -1,6 +1,6 @@
 namespace Graft;
 
-/// <summary>Specifies how a node entered its cluster at this start.</summary>
+/// <summary>Specifies how a node entered the cluster at this start.</summary>
 public enum NodeOrigin
 {
     /// <summary>
@@ -17,8 +17,8 @@ public enum NodeOrigin
 
     /// <summary>
     /// The data directory belonged to the cluster, but a member reports that the node has since been removed
-    /// (<see cref="GraftNode.Removed"/>). The node is idle. To return as a new member, it needs an empty directory and
-    /// <see cref="NodeOptions.Join"/>. To return as the same member, it must be added again by a member.
+    /// (<see cref="GraftNode.Removed"/>). The node is idle. Returning as a new member requires an empty directory and
+    /// <see cref="NodeOptions.Join"/>. To return as the same member, the node must be added again by a current member.
     /// </summary>
     Removed,
 }

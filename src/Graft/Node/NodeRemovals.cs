@@ -5,8 +5,8 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Tracks the groups that this node was told it has been removed from. Each removal is stored on disk until the group
-/// adds the node back.
+/// Tracks the groups that have reported this node's removal. Each removal is stored on disk until the group adds the
+/// node back.
 /// </summary>
 internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
 {
@@ -27,19 +27,19 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
             bool isKnown =
                 _removedFrom.TryGetValue(removal.Group, out RemovedCall known) && known.Index == removal.Index;
             _removedFrom[removal.Group] = new RemovedCall(removal.Index, ShallStop: false, removal.Successors);
-            bool isGone = Array.TrueForAll(runtime.AllGroups(), IsNoMemberOf);
+            bool hasLeftAllGroups = Array.TrueForAll(runtime.AllGroups(), IsNonMemberOf);
             if (!isKnown)
             {
                 Save();
             }
 
-            return isGone;
+            return hasLeftAllGroups;
         }
     }
 
     // A group that the node never belonged to doesn't count. A group that added the node back has a later
     // configuration.
-    private bool IsNoMemberOf(GroupActor group)
+    private bool IsNonMemberOf(GroupActor group)
     {
         GroupView view = group.View;
         return !view.Membership.Contains(Self)
@@ -48,14 +48,14 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
 
     /// <summary>Discards the removals from groups that have added the node back.</summary>
     /// <remarks>
-    /// Otherwise a re-added node that later loses the end of its log would trust the marker again until a leader
-    /// contacts it.
+    /// Otherwise a re-added node that later loses the end of its log would trust the removal marker file again until
+    /// contacted by a leader.
     /// </remarks>
     internal void ForgetOutdated()
     {
         lock (_gate)
         {
-            GroupId[] over =
+            GroupId[] outdated =
             [
                 .. _removedFrom
                     .Where(row =>
@@ -66,9 +66,9 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
                     )
                     .Select(static row => row.Key),
             ];
-            if (over.Length > 0)
+            if (outdated.Length > 0)
             {
-                Array.ForEach(over, group => _removedFrom.Remove(group));
+                Array.ForEach(outdated, group => _removedFrom.Remove(group));
                 Save();
             }
         }
@@ -82,10 +82,10 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
     {
         lock (_gate)
         {
-            SortedDictionary<GroupId, RemovedCall> noted = Planted.RemovalForgotten
+            SortedDictionary<GroupId, RemovedCall> stored = Planted.RemovalForgotten
                 ? []
                 : RemovalMarker.Read(disk, runtime.Identity);
-            foreach ((GroupId group, RemovedCall removal) in noted)
+            foreach ((GroupId group, RemovedCall removal) in stored)
             {
                 _removedFrom[group] = removal;
                 runtime.Find(group)?.OnRemoved(removal.Index, shallStop: false, removal.Successors);

@@ -24,6 +24,6 @@ public sealed record RecoveryOptions
     /// </summary>
     public Epoch? PartOf { get; init; }
 
-    /// <summary>Gets the random part of the new epoch. If null, it is generated.</summary>
+    /// <summary>Gets the random part of the new epoch, or null to generate one.</summary>
     public ulong? Drawn { get; init; }
 }

@@ -11,12 +11,13 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The node's log doesn't record a removal, because the configuration that excludes a node isn't sent to it, and the
-/// node that reported it may be gone by the next start. The file is only a hint: a node that cannot read it queries the
-/// others again.
+/// The node's log doesn't record a removal, because a removed node is not sent the new configuration. The node that
+/// reported the removal may also be gone by the next start. The file is only a hint: if the file is unreadable, the
+/// node queries the others again.
 /// </para>
 /// <code>
-/// "GRAFTRM1" · cluster u64 · node u64 · per group: group u64, length u32, a RemovedCall of that length · CRC-32C of the preceding bytes u32
+/// "GRAFTRM1" · cluster u64 · node u64 · per group: group u64, length u32, a RemovedCall of that length · CRC-32C of
+/// the preceding bytes u32
 /// </code>
 /// </remarks>
 internal static class RemovalMarker
@@ -63,41 +64,41 @@ internal static class RemovalMarker
 
     private static byte[] Encode(NodeIdentity identity, IReadOnlyDictionary<GroupId, RemovedCall> removals)
     {
-        var note = new MemoryStream();
+        var content = new MemoryStream();
         Span<byte> head = stackalloc byte[HeaderSize];
         Magic.CopyTo(head);
         BinaryPrimitives.WriteUInt64LittleEndian(head[8..], identity.Cluster.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(head[16..], identity.Node.Value);
-        note.Write(head);
+        content.Write(head);
         foreach ((GroupId group, RemovedCall removal) in removals)
         {
             byte[] body = removal.Encode();
             BinaryPrimitives.WriteUInt64LittleEndian(head, group.Value);
             BinaryPrimitives.WriteInt32LittleEndian(head[8..], body.Length);
-            note.Write(head[..RowHeaderSize]);
-            note.Write(body);
+            content.Write(head[..RowHeaderSize]);
+            content.Write(body);
         }
 
-        BinaryPrimitives.WriteUInt32LittleEndian(head, Crc32C.Of(note.GetBuffer().AsSpan(0, (int)note.Length)));
-        note.Write(head[..sizeof(uint)]);
-        return note.ToArray();
+        BinaryPrimitives.WriteUInt32LittleEndian(head, Crc32C.Of(content.GetBuffer().AsSpan(0, (int)content.Length)));
+        content.Write(head[..sizeof(uint)]);
+        return content.ToArray();
     }
 
-    private static SortedDictionary<GroupId, RemovedCall> Decode(ReadOnlySpan<byte> note, NodeIdentity identity)
+    private static SortedDictionary<GroupId, RemovedCall> Decode(ReadOnlySpan<byte> content, NodeIdentity identity)
     {
         if (
-            note.Length < HeaderSize + sizeof(uint)
-            || !note.StartsWith(Magic)
-            || BinaryPrimitives.ReadUInt32LittleEndian(note[^sizeof(uint)..]) != Crc32C.Of(note[..^sizeof(uint)])
-            || BinaryPrimitives.ReadUInt64LittleEndian(note[8..]) != identity.Cluster.Value
-            || BinaryPrimitives.ReadUInt64LittleEndian(note[16..]) != identity.Node.Value
+            content.Length < HeaderSize + sizeof(uint)
+            || !content.StartsWith(Magic)
+            || BinaryPrimitives.ReadUInt32LittleEndian(content[^sizeof(uint)..]) != Crc32C.Of(content[..^sizeof(uint)])
+            || BinaryPrimitives.ReadUInt64LittleEndian(content[8..]) != identity.Cluster.Value
+            || BinaryPrimitives.ReadUInt64LittleEndian(content[16..]) != identity.Node.Value
         )
         {
             return [];
         }
 
         SortedDictionary<GroupId, RemovedCall> removals = [];
-        ReadOnlySpan<byte> rest = note[HeaderSize..^sizeof(uint)];
+        ReadOnlySpan<byte> rest = content[HeaderSize..^sizeof(uint)];
         while (
             rest.Length >= RowHeaderSize
             && BinaryPrimitives.ReadInt32LittleEndian(rest[8..]) is >= 0 and int length

@@ -4,8 +4,8 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Asks other members whether this node was removed while it was offline. This is needed because a removed node is not
-/// sent the configuration that excludes it.
+/// Asks other members whether this node was removed while offline. This is needed because a removed node is not sent
+/// the new configuration.
 /// </summary>
 internal sealed class RemovalSearch(
     NodeRuntime runtime,
@@ -41,8 +41,8 @@ internal sealed class RemovalSearch(
             }
         }
 
-        // A witness has no other way to learn that a group was deleted, and doesn't miss its leader while quiesced.
-        // Query one group per round, however many there are.
+        // A witness has no other way to learn that a group was deleted, and doesn't notice a missing leader while
+        // quiesced. Query one group per round, however many there are.
         GroupActor[] held =
         [
             .. runtime
@@ -59,9 +59,9 @@ internal sealed class RemovalSearch(
 
     /// <summary>Returns whether this node was removed from a group, if a member responds promptly.</summary>
     /// <remarks>
-    /// Otherwise a node that was removed while offline would report that it is up, and receive requests that it cannot
-    /// serve. One member's response is enough. If none responds, startup continues, and <see cref="PollAsync"/> finds
-    /// out later.
+    /// Otherwise a node that was removed while offline would report a successful start, and receive requests that it
+    /// cannot serve. One member's response is enough. If none responds, startup continues, and <see cref="PollAsync"/>
+    /// detects the removal later.
     /// </remarks>
     internal async Task<bool> IsRemovedAsync(GroupActor group, CancellationToken cancellation)
     {
@@ -70,8 +70,8 @@ internal sealed class RemovalSearch(
             return true;
         }
 
-        using var late = new CancellationTokenSource(NodeMaintenance.QueryTimeout, runtime.Clock.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping, cancellation);
+        using var timeout = new CancellationTokenSource(NodeMaintenance.QueryTimeout, runtime.Clock.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping, cancellation);
         try
         {
             await QueryAsync(group, either.Token);
@@ -81,22 +81,22 @@ internal sealed class RemovalSearch(
             return false;
         }
 
-        // Any removal has been posted to the group, which processes it before this request.
+        // Any removal has already been posted to the group, and is processed before this status request.
         return (await group.GetGroupStatusAsync()).Removed is not null;
     }
 
-    // Queries the other members. If all members known to this node were replaced while it was offline, they know their
-    // successors.
+    // Queries the other members. If all members known to this node were replaced while the node was offline, the former
+    // members know their successors.
     private async Task QueryAsync(GroupActor group, CancellationToken cancellation)
     {
-        var asked = new SortedSet<NodeId> { Self };
-        var left = new Queue<NodeId>();
+        var queried = new SortedSet<NodeId> { Self };
+        var pending = new Queue<NodeId>();
         foreach (Member member in group.View.Membership.Members)
         {
-            left.Enqueue(member.Id);
+            pending.Enqueue(member.Id);
         }
 
-        if (await QueryAsync(group, asked, left, cancellation) || !hasSeeds)
+        if (await QueryAsync(group, queried, pending, cancellation) || !hasSeeds)
         {
             return;
         }
@@ -104,28 +104,28 @@ internal sealed class RemovalSearch(
         // A witness has no addresses from the log, and after a restart no advertised ones either, so ask the seed
         // nodes. A seed may also be a witness that has no addresses to give, but is still worth querying itself.
         await joins.QuerySeedsAsync(group.Id, Find, cancellation);
-        await QueryAsync(group, asked, left, cancellation);
+        await QueryAsync(group, queried, pending, cancellation);
 
         void Find(NodeId node, NodeAddress address)
         {
             network.Learn(node, address);
-            left.Enqueue(node);
+            pending.Enqueue(node);
         }
     }
 
     // Returns whether any node gave a conclusive response.
     private async Task<bool> QueryAsync(
         GroupActor group,
-        SortedSet<NodeId> asked,
-        Queue<NodeId> left,
+        SortedSet<NodeId> queried,
+        Queue<NodeId> pending,
         CancellationToken cancellation
     )
     {
-        while (left.TryDequeue(out NodeId node))
+        while (pending.TryDequeue(out NodeId node))
         {
             if (
                 network.AddressOf(node) is null
-                || !asked.Add(node)
+                || !queried.Add(node)
                 || await DescribeAsync(group.Id, node, cancellation) is not { } info
             )
             {
@@ -158,7 +158,7 @@ internal sealed class RemovalSearch(
             foreach ((NodeId known, string address) in Planted.RemovedAsksOldMembersOnly ? [] : info.Addresses)
             {
                 addresses.Learn(known, address);
-                left.Enqueue(known);
+                pending.Enqueue(known);
             }
         }
 
@@ -170,13 +170,19 @@ internal sealed class RemovalSearch(
     /// node's own log.
     /// </summary>
     /// <remarks>
-    /// A log that doesn't list the node may not yet have reached the entry that added it, and the same holds for the
-    /// responder's log. The leader's log always has.
+    /// A log that doesn't list the node may simply not have reached the entry that added the node, and the same holds
+    /// for the responder's log. Only the leader's log is certain to have reached that entry.
     /// </remarks>
-    internal static bool Settles(GroupInfo said, NodeId by, NodeId node, Membership own, LogIndex ownIndex) =>
-        said is { Leader: { } leader, IsChanging: false }
-        && said.MembershipIndex >= ownIndex
-        && (leader == by || own.Contains(node) || said.Membership.Contains(node));
+    internal static bool Settles(
+        GroupInfo response,
+        NodeId responder,
+        NodeId node,
+        Membership own,
+        LogIndex ownIndex
+    ) =>
+        response is { Leader: { } leader, IsChanging: false }
+        && response.MembershipIndex >= ownIndex
+        && (leader == responder || own.Contains(node) || response.Membership.Contains(node));
 
     private async Task<GroupInfo?> DescribeAsync(GroupId group, NodeId node, CancellationToken cancellation)
     {

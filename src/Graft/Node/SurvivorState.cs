@@ -13,7 +13,9 @@ namespace Graft;
 /// The index up to which the node knows entries to be committed. Later entries may be committed too.
 /// </param>
 /// <param name="Membership">The configuration in effect on the node.</param>
-/// <param name="WhyNot">The reason that the group cannot be recovered from this node, or null if it can.</param>
+/// <param name="WhyNot">
+/// The reason that the group cannot be recovered from this node, or null if recovery is possible.
+/// </param>
 public sealed record SurvivorState(
     ClusterId Cluster,
     NodeId Node,

@@ -26,7 +26,7 @@ internal sealed class GroupMeters
     internal NodeMeters Node => _node;
 
     /// <summary>
-    /// Starts measuring a command. A forwarded command is traced and timed end to end by the node that forwarded it.
+    /// Starts measuring a command. A forwarded command is traced and timed end to end by the forwarding node.
     /// </summary>
     internal void Begin(PendingWrite write)
     {
@@ -81,10 +81,10 @@ internal sealed class GroupMeters
         }
     }
 
-    /// <summary>Records a write's outcome, just before its caller is notified.</summary>
-    internal void End(PendingWrite write, Exception? why)
+    /// <summary>Records a write's outcome, just before the caller is notified.</summary>
+    internal void End(PendingWrite write, Exception? failure)
     {
-        string outcome = Describe(why, "committed");
+        string outcome = Describe(failure, "committed");
         if (write.Hops == 0)
         {
             _node.WriteDuration.RecordSafely(Seconds(write.BegunAt, _time.GetTimestamp()), Tag, new(Outcome, outcome));
@@ -94,7 +94,7 @@ internal sealed class GroupMeters
         {
             write.Trace = null;
             trace.SetTag(Outcome, outcome);
-            trace.SetStatus(why is null ? ActivityStatusCode.Ok : ActivityStatusCode.Error, why?.Message);
+            trace.SetStatus(failure is null ? ActivityStatusCode.Ok : ActivityStatusCode.Error, failure?.Message);
             trace.SetEndTime(_time.GetUtcNow().UtcDateTime);
             Activity? current = Activity.Current;
             trace.End();
@@ -110,15 +110,15 @@ internal sealed class GroupMeters
         }
     }
 
-    internal void End(PendingRead read, Exception? why) =>
+    internal void End(PendingRead read, Exception? failure) =>
         _node.ReadDuration.RecordSafely(
             Seconds(read.BegunAt, _time.GetTimestamp()),
             Tag,
             new("graft.read.level", Describe(read.Level)),
-            new(Outcome, Describe(why, "answered"))
+            new(Outcome, Describe(failure, "answered"))
         );
 
-    /// <summary>Whether any listener needs commit times. If not, they are not tracked.</summary>
+    /// <summary>Whether any listener needs commit latencies. If not, they are not tracked.</summary>
     internal bool WantsCommits => _node.CommitDuration.Enabled || Source.HasListeners();
 
     // Always measured, once per batch, because slow batches are also logged.
@@ -133,8 +133,8 @@ internal sealed class GroupMeters
         return elapsed;
     }
 
-    // Don't make this the caller's current activity: the caller continues when the call returns, which may be long
-    // before the outcome.
+    // Don't make the new activity the caller's current one: the caller continues when the call returns, which may be
+    // long before the write completes.
     private Activity? Trace()
     {
         Activity? current = Activity.Current;
@@ -150,8 +150,8 @@ internal sealed class GroupMeters
 
     private double Seconds(long from, long until) => _time.GetElapsedTime(from, until).TotalSeconds;
 
-    private static string Describe(Exception? why, string success) =>
-        why switch
+    private static string Describe(Exception? failure, string success) =>
+        failure switch
         {
             null => success,
             RejectedException or ReadFailedException => "rejected",

@@ -7,8 +7,8 @@ namespace Graft;
 internal sealed class PendingRead : IValueTaskSource<QueryResult>
 {
     /// <summary>
-    /// A canceled request is released within this interval, regardless of its deadline, because it may hold a large
-    /// query or part of a budget.
+    /// A canceled request is released within this interval, regardless of the deadline, because the request may hold a
+    /// large query or part of a memory budget.
     /// </summary>
     internal static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(5);
 
@@ -34,13 +34,14 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     internal ReadConsistency Consistency { get; }
 
     /// <summary>
-    /// The query for the state machine, or null if the read only waits. Cleared when the read fails, because it may be
-    /// large and stay queued for long.
+    /// The query for the state machine, or null if the read only waits. Cleared when the read fails, because the query
+    /// may be large and a failed read may stay queued for a long time.
     /// </summary>
     internal ReadOnlyMemory<byte>? Query => Volatile.Read(ref _query) as ReadOnlyMemory<byte>?;
 
     /// <summary>
-    /// A callback that queries the state machine instead of <see cref="Query"/>. Null in the same cases.
+    /// A callback that queries the state machine, as an alternative to <see cref="Query"/>. Null if the read has no
+    /// callback or has failed.
     /// </summary>
     internal Func<CancellationToken, ValueTask>? Ask
     {
@@ -48,7 +49,7 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         init => _query = value ?? _query;
     }
 
-    /// <summary>A callback that accesses the state machine in the applier's turn, or null if there is none.</summary>
+    /// <summary>An optional callback that accesses the state machine in the applier's turn.</summary>
     internal Action<IStateMachine>? Visit { get; init; }
 
     internal Instant Deadline { get; private set; }
@@ -57,7 +58,7 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     /// A separate time limit for the state machine, which replaces the deadline once the query starts. Zero if the
     /// deadline covers the query too.
     /// </summary>
-    internal TimeSpan AnswerTime { get; init; }
+    internal TimeSpan QueryTimeout { get; init; }
 
     internal CancellationToken Cancellation { get; }
 
@@ -70,7 +71,7 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     /// <summary>The index that must be applied before the read is served.</summary>
     internal LogIndex WaitFor { get; set; }
 
-    /// <summary>The meters that measure this read, or null if it is not measured.</summary>
+    /// <summary>The meters that measure this read, or null if the read is not measured.</summary>
     internal GroupMeters? Meters { get; set; }
 
     /// <summary>The clock timestamp of the call.</summary>
@@ -81,7 +82,7 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     internal ValueTask<QueryResult> Task => new(this, _source.Version);
 
     /// <summary>Called when the state machine starts the query.</summary>
-    internal void BeginAnswer(Instant now) => Deadline = AnswerTime > TimeSpan.Zero ? now + AnswerTime : Deadline;
+    internal void BeginQuery(Instant now) => Deadline = QueryTimeout > TimeSpan.Zero ? now + QueryTimeout : Deadline;
 
     internal void ListenToCancellation()
     {
@@ -89,13 +90,13 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         {
             _registration = Cancellation.UnsafeRegister(
                 static (read, token) =>
-                    ((PendingRead)read!).TryFail(new OperationCanceledException("The read was cancelled.", token)),
+                    ((PendingRead)read!).TryFail(new OperationCanceledException("The read was canceled.", token)),
                 this
             );
         }
     }
 
-    internal bool TryComplete(LogIndex applied, ReadOnlyMemory<byte> answer)
+    internal bool TryComplete(LogIndex applied, ReadOnlyMemory<byte> result)
     {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0)
         {
@@ -103,11 +104,11 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         }
 
         Meters?.End(this, null);
-        _source.SetResult(new QueryResult(applied, Level, answer));
+        _source.SetResult(new QueryResult(applied, Level, result));
         return true;
     }
 
-    internal bool TryFail(Exception why)
+    internal bool TryFail(Exception failure)
     {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0)
         {
@@ -115,8 +116,8 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         }
 
         Volatile.Write(ref _query, null);
-        Meters?.End(this, why);
-        _source.SetException(why);
+        Meters?.End(this, failure);
+        _source.SetException(failure);
         return true;
     }
 

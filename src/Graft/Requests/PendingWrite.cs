@@ -6,13 +6,13 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Tracks one write from the call to its outcome. Instances are pooled, and the caller releases its reference by
-/// retrieving the outcome.
+/// Tracks one write from the call to the outcome. Instances are pooled, and retrieving the outcome releases the
+/// caller's reference.
 /// </summary>
 /// <remarks>
 /// The outcome is set once, by whichever comes first: the group's actor, the deadline or the caller's cancellation. The
-/// actor keeps a canceled write until its entry is decided, so an instance returns to the pool only when both sides
-/// have released it.
+/// actor keeps a canceled write until the write's entry is decided, so an instance returns to the pool only after both
+/// the caller and the actor have released their references.
 /// </remarks>
 internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolWorkItem
 {
@@ -34,13 +34,13 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     internal Instant Deadline { get; private set; }
 
-    /// <summary>The number of times the write was forwarded before it arrived here.</summary>
+    /// <summary>The number of times the write was forwarded before reaching this node.</summary>
     internal byte Hops { get; private set; }
 
-    /// <summary>The write's log entry, or zero until it is appended.</summary>
+    /// <summary>The write's log entry, or zero until the write is appended.</summary>
     internal EntryId Entry { get; private set; }
 
-    /// <summary>The size of the write's entry, once it is appended.</summary>
+    /// <summary>The size of the write's entry. Set when the write is appended.</summary>
     internal int EntryBytes { get; private set; }
 
     /// <summary>
@@ -50,23 +50,24 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     internal bool IsInDoubt { get; set; }
 
     /// <summary>
-    /// Whether the write arrived while this node was not the leader, so that its <see cref="ICommandGate"/> has not
-    /// validated it yet.
+    /// Whether the write arrived while this node was not the leader, and so has not been validated by the
+    /// <see cref="ICommandGate"/> yet.
     /// </summary>
     internal bool NeedsValidation { get; set; }
 
-    /// <summary>The meters that measure this write, or null if it is not measured.</summary>
+    /// <summary>The meters that measure this write, or null if the write is not measured.</summary>
     internal GroupMeters? Meters { get; set; }
 
     /// <summary>The clock timestamp of the call.</summary>
     internal long BegunAt { get; set; }
 
     /// <summary>
-    /// The clock timestamp at which the write was appended. Zero before that, and after its commit has been measured.
+    /// The clock timestamp at which the write was appended. Zero before that, and again once the commit latency has
+    /// been recorded.
     /// </summary>
     internal long AppendedAt { get; set; }
 
-    /// <summary>The write's trace activity, or null if there is no listener.</summary>
+    /// <summary>The write's trace activity, or null without a listener.</summary>
     internal Activity? Trace { get; set; }
 
     internal bool IsEnded => Volatile.Read(ref _isEnded) != 0;
@@ -96,8 +97,8 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     }
 
     /// <summary>
-    /// Records the write's log entry. Releases the command's bytes, which the entry now holds, because the outcome may
-    /// take long.
+    /// Records the write's log entry. Releases the command's bytes, which the entry now holds, because the write may
+    /// take a long time to complete.
     /// </summary>
     internal void SetEntry(EntryId entry)
     {
@@ -114,7 +115,8 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
                 static (write, token) =>
                     ((PendingWrite)write!).TryFail(
                         new OperationCanceledException(
-                            "The wait was cancelled. If the command had been handed to the log by then, it may take effect all the same.",
+                            "The wait was canceled. The outcome is unknown: "
+                                + "if the command had already been submitted to the log, it may still be applied.",
                             token
                         )
                     ),
@@ -150,15 +152,15 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         _source.SetResult(_result);
     }
 
-    internal bool TryFail(Exception why)
+    internal bool TryFail(Exception failure)
     {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0)
         {
             return false;
         }
 
-        Meters?.End(this, why);
-        _source.SetException(why);
+        Meters?.End(this, failure);
+        _source.SetException(failure);
         return true;
     }
 

@@ -5,7 +5,7 @@ namespace Graft;
 /// <summary>A pool of reusable <c>PendingWrite</c> instances.</summary>
 internal sealed class PendingWritePool
 {
-    private const int Kept = 4096;
+    private const int Capacity = 4096;
 
     private readonly ConcurrentQueue<PendingWrite> _free = new();
 
@@ -13,7 +13,7 @@ internal sealed class PendingWritePool
 
     internal void Return(PendingWrite write)
     {
-        if (_free.Count < Kept)
+        if (_free.Count < Capacity)
         {
             _free.Enqueue(write);
         }

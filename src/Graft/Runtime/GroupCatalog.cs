@@ -6,12 +6,12 @@ namespace Graft;
 /// Tracks the cluster's groups as known to this node: created, deleted, and possibly lost from a corrupt log.
 /// Thread-safe.
 /// </summary>
-/// <param name="mayLack">Whether the log is corrupt and cannot tell which groups it contained.</param>
+/// <param name="mayLack">Whether the log is corrupt, so that entire groups may be missing from it.</param>
 internal sealed class GroupCatalog(bool mayLack)
 {
     private readonly Lock _gate = new();
 
-    // The initial members of each existing group, and the entry that created it (zero if unknown).
+    // Each existing group's initial members, and the index of the entry that created the group (zero if unknown).
     private readonly SortedDictionary<GroupId, (Membership Members, LogIndex At)> _created = [];
 
     // Groups that were created without this node.
@@ -48,7 +48,7 @@ internal sealed class GroupCatalog(bool mayLack)
         }
     }
 
-    /// <summary>Records that a group was created without this node, which must join it.</summary>
+    /// <summary>Records that a group was created without this node, so this node must join the group.</summary>
     internal void RecordOlder(GroupId id)
     {
         lock (_gate)
@@ -93,8 +93,8 @@ internal sealed class GroupCatalog(bool mayLack)
     }
 
     /// <summary>
-    /// Whether the log may have contained a group that is starting here now. Until that is known, the group is presumed
-    /// lost.
+    /// Returns whether the corrupt log may have contained a group that is now starting on this node. Until the lost
+    /// groups are determined (<see cref="Settle"/>), every group is presumed lost.
     /// </summary>
     internal bool MayHaveLost(GroupId id)
     {
@@ -120,8 +120,8 @@ internal sealed class GroupCatalog(bool mayLack)
         {
             _mayLack = false;
             _lost.UnionWith(lost);
-            IEnumerable<GroupId> found = _doubted.Where(id => id != GroupRegistry.First && !_lost.Contains(id));
-            return [.. found.Select(id => (id, MembersOf(id)))];
+            IEnumerable<GroupId> notLost = _doubted.Where(id => id != GroupRegistry.First && !_lost.Contains(id));
+            return [.. notLost.Select(id => (id, MembersOf(id)))];
         }
     }
 }

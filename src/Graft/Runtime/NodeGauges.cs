@@ -5,7 +5,7 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// A node's observable instruments, which report the state of its groups and links when a listener collects them.
+/// A node's observable instruments, which report the state of groups and links when a listener collects measurements.
 /// </summary>
 internal sealed class NodeGauges
 {
@@ -20,20 +20,22 @@ internal sealed class NodeGauges
 
     private void Observe()
     {
-        Gauge("graft.group.leader", "{leader}", "1 if this node leads the group, else 0.", group =>
+        Gauge("graft.group.leader", "{leader}", "1 if this node is the leader of the group, else 0.", group =>
         {
-            ShowCounters(group);
+            PublishCounters(group);
             return group.View.Role == Role.Leader ? 1 : 0;
         });
-        Gauge("graft.group.led", "{group}", "1 if this node knows who leads the group, else 0.", static group =>
+        Gauge("graft.group.led", "{group}", "1 if this node knows the leader of the group, else 0.", static group =>
             group.View.Leader is null ? 0 : 1
         );
-        Gauge("graft.group.term", "{term}", "The group's term.", static group => (long)group.View.Term.Value);
+        Gauge("graft.group.term", "{term}", "Current Raft term of the group.", static group =>
+            (long)group.View.Term.Value
+        );
         Gauge(
             "graft.group.missing_copies",
             "{copy}",
-            "Missing full copies of the newest writes, because a witness has taken a member's place; only on the "
-                + "leader.",
+            "Number of full copies that the latest writes lack because a witness substituted for an unavailable "
+                + "member. Reported only by the leader.",
             static group => group.View.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies : 0
         );
         Gauge(
@@ -45,17 +47,15 @@ internal sealed class NodeGauges
         Gauge("graft.log.applied", "{entry}", "Index of the last log entry that this node has applied.", static group =>
             (long)group.View.Applied.Value
         );
-        Gauge("graft.log.tail.size", "By", "Bytes of the log that are kept in memory.", static group =>
-            group.TailBytes
-        );
-        Gauge("graft.write.queue.size", "By", "Bytes of writes that wait for their place in the log.", static group =>
+        Gauge("graft.log.tail.size", "By", "Size of the log entries kept in memory.", static group => group.TailBytes);
+        Gauge("graft.write.queue.size", "By", "Size of the writes waiting to be appended to the log.", static group =>
             group.QueuedBytes
         );
         _meters.Meter.CreateObservableGauge(
             "graft.member.lag",
             MemberLags,
             "{entry}",
-            "How many log entries a member is behind; only on the leader."
+            "Replication lag of a member, in log entries. Reported only by the leader."
         );
         _meters.Meter.CreateObservableGauge(
             "graft.link.connected",
@@ -67,13 +67,13 @@ internal sealed class NodeGauges
             "graft.link.queue.size",
             () => Links<long>(static link => link.QueuedBytes),
             "By",
-            "Bytes that wait to be sent to the member."
+            "Size of the messages waiting to be sent to the member."
         );
         _meters.Meter.CreateObservableGauge(
             "graft.link.round_trip",
             () => Links<double>(static link => link.RoundTrip?.TotalSeconds),
             "s",
-            "Round trip to the member; missing until there is one."
+            "Round-trip time to the member. Absent until first measured."
         );
         _meters.Meter.CreateObservableGauge(
             "graft.certificate.remaining",
@@ -82,19 +82,19 @@ internal sealed class NodeGauges
                     ? [new Measurement<double>(left.TotalSeconds)]
                     : Array.Empty<Measurement<double>>(),
             "s",
-            "Time until the node's certificate or its authority expires; missing without TLS."
+            "Time until the node's certificate or CA certificate expires. Absent without TLS."
         );
         _meters.Meter.CreateObservableCounter(
             "graft.link.drops",
             () => Links<long>(static link => link.Drops),
             "{message}",
-            "Messages to the member that were dropped. They are sent again."
+            "Number of messages to the member that were dropped. Dropped messages are sent again."
         );
     }
 
-    // Publish each counter at zero. A counter doesn't exist until it is first recorded, so an alert on increases would
+    // Publish each counter at zero. A counter doesn't exist until a value is recorded, so an alert on increases would
     // miss the first increment.
-    private void ShowCounters(GroupActor group)
+    private void PublishCounters(GroupActor group)
     {
         ReadOnlySpan<Counter<long>> counters =
         [

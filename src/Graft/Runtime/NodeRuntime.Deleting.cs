@@ -16,7 +16,7 @@ internal sealed partial class NodeRuntime
     /// <summary>Handles a member's report that the cluster has deleted a group.</summary>
     /// <remarks>
     /// A node that has the group's state learns of the deletion from the default group's log, and trusts no other
-    /// source. A witness has the state of neither group.
+    /// source. A witness has neither group's state, so must rely on such reports.
     /// </remarks>
     internal void OnDeletionReported(GroupId id)
     {
@@ -72,10 +72,10 @@ internal sealed partial class NodeRuntime
                 removal.IsRemoval = true;
                 removal.ReplacesRefused = true;
                 var removed = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-                _services!.Queue.Submit(removal, new Removing(removed));
+                _services!.Queue.Submit(removal, new RemovalCompletion(removed));
                 if (!await removed.Task)
                 {
-                    // The disk is full or has failed. The next start sees the deletion again.
+                    // The disk is full or has failed. The deletion is retried at the next start.
                     return;
                 }
             }
@@ -84,7 +84,7 @@ internal sealed partial class NodeRuntime
         }
         catch (ObjectDisposedException)
         {
-            // The node has stopped meanwhile. The next start sees the deletion again.
+            // The node has stopped meanwhile. The deletion is retried at the next start.
         }
 #pragma warning disable CA1031 // This task is awaited only at shutdown.
         catch (Exception bug)
@@ -104,12 +104,13 @@ internal sealed partial class NodeRuntime
         {
             Events?.Noted(
                 id,
-                $"It was deleted, and its snapshots couldn't be; the next start tries again. {failure.Message}"
+                "The group was deleted, but its snapshots could not be removed. "
+                    + $"The node will retry at the next start. {failure.Message}"
             );
         }
     }
 
-    private sealed class Removing(TaskCompletionSource<bool> removed) : ILogCompletion
+    private sealed class RemovalCompletion(TaskCompletionSource<bool> removed) : ILogCompletion
     {
         public void Durable(LogWrite write, FlushToken token) => removed.TrySetResult(true);
 

@@ -12,11 +12,12 @@ internal sealed partial class NodeRuntime
     /// <summary>The total size of the entries that the groups currently hold in memory.</summary>
     internal long EntryMemoryBytes => _services?.Memory.Bytes ?? 0;
 
-    // Schedules every group, so that each releases what memory it can at the end of its turn.
+    // Schedules every group, so that each releases as much memory as possible at the end of the turn.
     private void ScheduleAllGroups() => Array.ForEach(AllGroups(), static group => group.Schedule());
 
     /// <summary>
-    /// Returns the groups that were created before this node joined, and that have not heard from a leader here.
+    /// Returns the groups that were created before this node joined the cluster, and whose leader has not contacted
+    /// this node yet.
     /// </summary>
     internal GroupActor[] FindUnjoined()
     {
@@ -32,8 +33,7 @@ internal sealed partial class NodeRuntime
     }
 
     /// <summary>
-    /// Returns a group, creating it if necessary. A group that this node doesn't know yet starts empty and catches up
-    /// from its leader.
+    /// Finds or creates a group. A group that this node doesn't know yet starts empty and catches up from the leader.
     /// </summary>
     /// <returns>Null if this application has no such group.</returns>
     internal GroupActor? FindOrCreate(GroupId id)
@@ -62,9 +62,9 @@ internal sealed partial class NodeRuntime
 
     /// <summary>Returns the group that a peer's message is addressed to.</summary>
     /// <returns>
-    /// Null if this application has no such group. Also null if the group is unknown here while replaying the default
-    /// group's log may still show that it was deleted: this node may have been a member, and would vote as if it had
-    /// never acknowledged anything.
+    /// Null if this application has no such group. Also null for an unknown group while the default group's log is
+    /// still being replayed. The replay may show that the group was deleted, and a former member that re-created the
+    /// group would vote as if it had never acknowledged anything.
     /// </returns>
     internal GroupActor? FindForPeer(GroupId id) =>
         Find(id) is { View.Membership.Members.IsEmpty: false } known ? known
@@ -72,7 +72,7 @@ internal sealed partial class NodeRuntime
         : FindOrCreate(id);
 
     // Called whenever the log or a snapshot records a group, and so at every start, because a node that was offline
-    // when the group began must still start it.
+    // when the group was created must still start the group.
     private void OnGroupCreated(GroupId id, Membership members, LogIndex at, bool isLeading)
     {
         _catalog.RecordCreated(id, members, at);
@@ -88,7 +88,7 @@ internal sealed partial class NodeRuntime
             _catalog.RecordOlder(id);
         }
 
-        // Only a full voter bootstraps the group. Other initial members are contacted by its leader.
+        // Only a full voter bootstraps the group. The other initial members wait for the leader to contact them.
         if (own is null or { IsVoter: true, IsWitness: false })
         {
             // Use a separate turn, because the application creates a state machine.
@@ -96,7 +96,7 @@ internal sealed partial class NodeRuntime
         }
     }
 
-    // The members are null if this node came later and must join the group.
+    // The members are null if this node is not an initial member and must join the group.
     private void BootstrapCreated(GroupId id, Membership? members, bool isLeading)
     {
         try
@@ -112,14 +112,14 @@ internal sealed partial class NodeRuntime
             {
                 Events?.Noted(
                     id,
-                    "The cluster has this group, and this program has no state machine for it: it counts as a "
-                        + "member that is away."
+                    "This group exists in the cluster, but the application has no state machine for it. "
+                        + "This node counts as an unavailable member of the group."
                 );
             }
         }
         catch (Exception bug) when (((INodeFailure)this).Report(this, bug))
         {
-            // The factory is application code, and nothing else on this thread would catch its exception.
+            // The factory is application code, and nothing else on this thread would catch the exception.
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed partial class NodeRuntime
             _log.Recovery.WasClean || _bootstrapped.ContainsKey(id) ? null
             : state.Log is [.., var run] ? run.Last
             : state.Snapshot?.Last.Index;
-        var note = new ApplyCrashMarker(
+        var crashMarker = new ApplyCrashMarker(
             _seams.Disk,
             id,
             ApplyCrashMarker.ProgramOf(setup.Machine),
@@ -165,12 +165,12 @@ internal sealed partial class NodeRuntime
             options,
             state,
             setup.Machine,
-            note,
+            crashMarker,
             new DivergenceMarker(_seams.Disk, id)
         );
         lock (_gate)
         {
-            // Start the group under the lock, so that no one can find it unstarted.
+            // Start the group under the lock, so that other threads never see an unstarted group.
             _groups.Add(id, group);
             group.Start(restore, ReferenceEquals(state.Lost, Unknown) ? Unknown : null);
         }

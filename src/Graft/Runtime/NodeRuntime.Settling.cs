@@ -3,8 +3,9 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// <content>Determines which groups a corrupt log contained, if the log itself cannot tell (docs/internals/node.md,
-/// G7).</content>
+/// <content>
+/// Determines which groups a corrupt log contained, if the log no longer shows this (docs/internals/node.md, G7).
+/// </content>
 /// </summary>
 internal sealed partial class NodeRuntime
 {
@@ -12,22 +13,25 @@ internal sealed partial class NodeRuntime
 
     /// <summary>
     /// Determines which groups a corrupt log may have contained, as soon as the default group has a leader, and records
-    /// that in the log. Until then, every group that starts here is presumed lost. Completes immediately if no group
-    /// can be missing.
+    /// the result in the log. Until then, every group that starts here is presumed lost. Completes immediately if no
+    /// group can be missing.
     /// </summary>
-    /// <param name="ask">
+    /// <param name="queryMembers">
     /// Queries members of the default group for the list of groups, and returns null if none responds. Used by a
-    /// witness, whose state doesn't list them.
+    /// witness, which has no list of groups.
     /// </param>
     /// <param name="stopping">Cancels the operation.</param>
     internal async Task SettleGroupsAsync(
-        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> ask,
+        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> queryMembers,
         CancellationToken stopping
     )
     {
         while (_log.Recovery.MayLackGroups && !Planted.MissingGroupsUnsettled)
         {
-            if (Find(GroupRegistry.First) is { } first && await FindLostAsync(first, ask, stopping) is { } lost)
+            if (
+                Find(GroupRegistry.First) is { } first
+                && await FindLostAsync(first, queryMembers, stopping) is { } lost
+            )
             {
                 SettleGroups(first, lost);
                 return;
@@ -51,17 +55,18 @@ internal sealed partial class NodeRuntime
         return _catalog.ListCreated(new LogIndex(ulong.MaxValue));
     }
 
-    // Any group that the log contained was created before this process started, so a linearizable read sees it.
+    // Any group that the log contained was created before this process started, and so is visible to a linearizable
+    // read.
     private async Task<IReadOnlyCollection<GroupId>?> FindLostAsync(
         GroupActor first,
-        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> ask,
+        Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> queryMembers,
         CancellationToken stopping
     )
     {
         try
         {
             return first.View.IsWitness
-                ? await ask(first, stopping)
+                ? await queryMembers(first, stopping)
                 : _catalog.ListCreated(await ReadGroupsAsync(first, TimeSpan.Zero, stopping));
         }
         catch (GraftException)
@@ -83,29 +88,29 @@ internal sealed partial class NodeRuntime
 
     private void SettleGroups(GroupActor first, IReadOnlyCollection<GroupId> lost)
     {
-        var young = new List<(GroupActor Group, Membership? Members)>();
+        var notLost = new List<(GroupActor Group, Membership? Members)>();
         lock (_creationGate)
         {
             foreach ((GroupId id, Membership? members) in _catalog.Settle(lost))
             {
                 if (Find(id) is { } group)
                 {
-                    young.Add((group, members));
+                    notLost.Add((group, members));
                 }
             }
         }
 
-        foreach ((GroupActor group, Membership? members) in young)
+        foreach ((GroupActor group, Membership? members) in notLost)
         {
             group.DisproveLoss();
             if (members?.Find(Identity.Node) is { IsVoter: true, IsWitness: false })
             {
-                // The group's earlier bootstrap was refused while it was presumed lost.
+                // The earlier attempt to bootstrap was rejected while the group was presumed lost.
                 group.Bootstrap(members, isFirst: false);
             }
         }
 
-        // After a write, the log starts its next segment, which clears its record of missing groups.
+        // A write makes the log start a new segment, which clears the record of missing groups.
         _log.SettleGroups(lost);
         first.WriteRow();
     }

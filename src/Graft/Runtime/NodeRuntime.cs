@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Graft;
 
-/// <summary>The parts of a node other than the network: its log, snapshots, clock and groups.</summary>
+/// <summary>The parts of a node other than the network: the log, snapshots, clock and groups.</summary>
 internal sealed partial class NodeRuntime : INodeFailure
 {
-    // Marks a group of which a corrupt log may have lost an unknown range of entries.
+    // Marks a group that may have lost an unknown range of entries to log corruption.
     private static readonly LostEntries Unknown = new(null);
 
-    // A group's bootstrap entry. As long as it is the only entry, the group has never been running.
+    // A group's bootstrap entry. A group with only this entry has never run.
     private static readonly EntryId BootstrapEntry = new(new Term(1), new LogIndex(1));
 
     // Long enough for leaders to send their final leadership transfer messages.
@@ -26,7 +26,7 @@ internal sealed partial class NodeRuntime : INodeFailure
     // Selects a different random stream from the one that the groups use.
     private const ulong StartSalt = 0x7374617274;
 
-    // Lock order: acquire before _gate, never while holding it.
+    // Lock order: acquire before _gate, never while holding _gate.
     private readonly Lock _creationGate = new();
     private readonly List<string> _notes = [];
     private readonly SortedDictionary<GroupId, RestoredState> _bootstrapped = [];
@@ -55,8 +55,8 @@ internal sealed partial class NodeRuntime : INodeFailure
         if (!Clock.CountsSuspend)
         {
             _notes.Add(
-                "The clock of this system stands still while the machine sleeps. So no read rests on a lease or on "
-                    + "its age: each is confirmed by a majority."
+                "The system's monotonic clock stops while the machine is suspended, so lease reads and "
+                    + "bounded-staleness reads are confirmed by a quorum instead."
             );
         }
     }
@@ -68,7 +68,7 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <summary>A nonzero number that distinguishes this start of the node from others.</summary>
     internal ulong StartNumber => new SeededRandom(_seams.Seed ^ StartSalt).NextUInt64() | 1;
 
-    /// <summary>The extent of the log.</summary>
+    /// <summary>The log's last batch at startup, and the last durable batch now.</summary>
     internal LogExtent LogExtent => new(_log.FoundBatch, _log.DurableBatch);
 
     internal NodeScheduler Scheduler { get; }
@@ -85,7 +85,7 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     internal NodeMeters Meters { get; }
 
-    /// <summary>Writes events to the host's logger. Null if there is no logger.</summary>
+    /// <summary>Writes events to the host's logger. Null without a logger.</summary>
     internal NodeEvents? Events { get; private set; }
 
     internal BackgroundIoQueue Lane => _services!.Lane;
@@ -117,12 +117,16 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <summary>Called when the node has failed permanently and must stop communicating.</summary>
     internal Action? Over { get; set; }
 
-    /// <summary>Completes with the exception if the node fails permanently, or with null when it is stopped.</summary>
+    /// <summary>
+    /// Completes with the exception if the node fails permanently, or with null when the node is stopped.
+    /// </summary>
     internal Task<Exception?> Failed => _failed.Task;
 
-    /// <summary>Returns the identity stored in a data directory, or null if it has none yet or has lost it.</summary>
+    /// <summary>
+    /// Returns the identity stored in a data directory, or null if none was stored yet or the identity was lost.
+    /// </summary>
     /// <exception cref="DiskException">
-    /// The directory cannot be read but may be intact. Treating it as empty would reinitialize it.
+    /// The directory cannot be read but may be intact, so must not be treated as empty and reinitialized.
     /// </exception>
     internal static NodeIdentity? FindIdentity(IDisk disk)
     {
@@ -132,9 +136,9 @@ internal sealed partial class NodeRuntime : INodeFailure
             : null;
     }
 
-    /// <summary>Opens the data directory, or initializes it if it is empty.</summary>
+    /// <summary>Opens the data directory. An empty directory is initialized.</summary>
     /// <param name="seams">The node's dependencies.</param>
-    /// <param name="birth">The identity for an empty directory. An existing identity is left unchanged.</param>
+    /// <param name="newIdentity">The identity for an empty directory. An existing identity is left unchanged.</param>
     /// <param name="holder">A one-line description, shown to another process that finds the directory locked.</param>
     /// <param name="segmentBytes">The size of a log segment.</param>
     /// <param name="cacheBytes">How much of the log's tail is cached in memory.</param>
@@ -144,17 +148,17 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     internal static NodeRuntime Open(
         NodeSeams seams,
-        NodeIdentity? birth,
+        NodeIdentity? newIdentity,
         string holder,
         long segmentBytes = 1 << 20,
         int cacheBytes = 1 << 20
     )
     {
         NodeIdentity identity = FindIdentity(seams.Disk)
-            ?? birth
+            ?? newIdentity
             ?? throw new ArgumentException(
-                "The data directory is empty, and nobody said whose it is to be.",
-                nameof(birth)
+                "The data directory is empty, so a node identity must be specified to initialize it.",
+                nameof(newIdentity)
             );
         var options = new LogOptions
         {
@@ -199,8 +203,8 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// </summary>
     internal void Bootstrap(params IReadOnlyCollection<GroupId> ids)
     {
-        RestoredState founding = RestoredState.Founding(Membership.Of([new Member(Identity.Node, MemberRole.Voter)]));
-        (LogIndex _, Membership membership) = founding.Memberships[0];
+        RestoredState initial = RestoredState.Founding(Membership.Of([new Member(Identity.Node, MemberRole.Voter)]));
+        (LogIndex _, Membership membership) = initial.Memberships[0];
         byte[] encoded = new byte[MembershipCodec.GetSize(membership)];
         MembershipCodec.Write(membership, encoded);
         var writes = new List<LogWrite>();
@@ -208,10 +212,10 @@ internal sealed partial class NodeRuntime : INodeFailure
         {
             var write = new LogWrite();
             write.Begin(id);
-            write.HardState = founding.HardState;
+            write.HardState = initial.HardState;
             write.Add(StoredEntry.Born(BootstrapEntry, EntryKind.Membership, encoded));
             writes.Add(write);
-            _bootstrapped.Add(id, founding);
+            _bootstrapped.Add(id, initial);
         }
 
         _log.MakeDurable(writes);
@@ -237,7 +241,7 @@ internal sealed partial class NodeRuntime : INodeFailure
     {
         _setup = setup;
         Meters.LinkOf = peers.LinkOf;
-        ProveLog();
+        EnsureLogDurable();
         SortedDictionary<GroupId, RestoredState> restored = new(_bootstrapped);
         foreach (RecoveredGroup group in _log.Recovery.Groups)
         {
@@ -351,40 +355,41 @@ internal sealed partial class NodeRuntime : INodeFailure
     }
 
     /// <summary>
-    /// Fails the node because the cluster was recovered without it, or knows that its directory is a stale copy.
+    /// Fails the node because the cluster was recovered without this node, or has detected that the data directory is a
+    /// stale copy.
     /// </summary>
-    internal void Supersede(GraftException why) => Fail(why, why.Message);
+    internal void Supersede(GraftException reason) => Fail(reason, reason.Message);
 
     /// <summary>
-    /// Fails the node because one of its components hit an unrecoverable error. The node serves no more requests.
+    /// Fails the node because a component hit an unrecoverable error. The node serves no more requests.
     /// </summary>
     internal void Fail(Exception bug) => Fail(bug, $"This node has failed: {bug.Message}");
 
-    // Stop all groups: otherwise they would keep leading, voting and acknowledging for a node that has reported its
-    // failure, and quiesced followers would keep waiting as long as it responds to pings. Use a separate turn, because
-    // the caller may hold a lock.
-    private void Fail(Exception bug, string why)
+    // Stop all groups: otherwise they would keep leading, voting and acknowledging on a failed node, and quiesced
+    // followers would keep waiting as long as the node responds to pings. Use a separate turn, because the caller may
+    // hold a lock.
+    private void Fail(Exception bug, string reason)
     {
         if (_failed.TrySetResult(bug))
         {
-            Scheduler.Post(new Ending(() => End(why)));
+            Scheduler.Post(new Ending(() => End(reason)));
         }
     }
 
-    private void End(string why)
+    private void End(string reason)
     {
         foreach (GroupActor group in AllGroups())
         {
-            group.Abandon(why);
+            group.Abandon(reason);
         }
 
         Over?.Invoke();
     }
 
-    private async Task EndSoonAsync(string why)
+    private async Task EndSoonAsync(string reason)
     {
         await Task.Delay(HandoverDelay, Clock.Time, CancellationToken.None);
-        End(why);
+        End(reason);
     }
 
     /// <summary>
@@ -410,11 +415,11 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     // The log's thread is idle at this point and can run follow-up work inline, but the next write may arrive at any
     // time.
-    private static void NotifyDurable(Action tell)
+    private static void NotifyDurable(Action notify)
     {
         using (InlineWork.Gather())
         {
-            tell();
+            notify();
         }
     }
 
@@ -465,7 +470,8 @@ internal sealed partial class NodeRuntime : INodeFailure
     }
 
     /// <summary>
-    /// Reports that a node is currently unreachable, so that its leaders stop waiting for its responses.
+    /// Reports that a peer is currently unreachable, so that leaders on this node stop waiting for responses from that
+    /// peer.
     /// </summary>
     internal void ReportUnreachable(NodeId node)
     {
@@ -496,12 +502,12 @@ internal sealed partial class NodeRuntime : INodeFailure
     void INodeFailure.ReportDamage(GroupId group, LogIndex first, LogIndex last) =>
         Fail(
             new InvalidDataException(
-                $"Entries {first} to {last} of {group} were durable here and can't be read any more. Start the node "
-                    + "again: it then finds out what it lost, and gets it from the others."
+                $"The log is corrupt: entries {first} to {last} of {group} were written to disk but can no longer "
+                    + "be read. Restart the node to detect the lost entries and fetch them from the other members."
             )
         );
 
-    // All groups share the log. Each makes a final attempt to transfer leadership.
+    // All groups share the log. Each group makes a final attempt to transfer leadership.
     public void ReportStorage(StorageFailedException failure)
     {
         if (_failed.TrySetResult(failure))
@@ -521,12 +527,12 @@ internal sealed partial class NodeRuntime : INodeFailure
     }
 
     // Application code must never run inside a group's turn.
-    private void Alarm(GroupId group, GroupAlarmKind kind, string message, Exception? thrown = null)
+    private void Alarm(GroupId group, GroupAlarmKind kind, string message, Exception? exception = null)
     {
-        Events?.Alarmed(kind, message, thrown);
+        Events?.Alarmed(kind, message, exception);
         if (Alarmed is { } alarmed)
         {
-            Scheduler.Post(new Telling(alarmed, new GroupAlarm(group, kind, message), Events));
+            Scheduler.Post(new AlarmWorkItem(alarmed, new GroupAlarm(group, kind, message), Events));
         }
     }
 
@@ -536,8 +542,8 @@ internal sealed partial class NodeRuntime : INodeFailure
         Events?.Flushed(flush);
     }
 
-    // Entries not known to be committed aren't applied yet, and a node without addresses may be unable to reach anyone
-    // who could advance its commit index. Addresses are only hints, so use uncommitted ones too.
+    // Entries that are not known to be committed aren't applied yet, and a node without addresses may be unable to
+    // reach any peer that could advance the commit index. Addresses are only hints, so use uncommitted ones too.
     private void HintAddresses(GroupId group, RestoredState state)
     {
         var book = new AddressBook();
@@ -570,16 +576,17 @@ internal sealed partial class NodeRuntime : INodeFailure
         }
     }
 
-    // A log that was opened on a full disk may exist only in the page cache, so none of it may be acknowledged.
-    private void ProveLog()
+    // A log that was opened on a full disk may exist only in the page cache, so no entry may be acknowledged until the
+    // log is durable.
+    private void EnsureLogDurable()
     {
         while (!_log.IsProven && _log.Maintain()) { }
 
         if (!_log.IsProven)
         {
             throw new IOException(
-                "The disk is full, so that the end of the log can't be made safe. Free some space and start the "
-                    + "node again; nothing is lost."
+                "The disk is full, so the end of the log cannot be made durable. "
+                    + "Free some disk space and restart the node. No data was lost."
             );
         }
     }
@@ -589,7 +596,8 @@ internal sealed partial class NodeRuntime : INodeFailure
         public void Execute() => end();
     }
 
-    private sealed class Telling(Action<GroupAlarm> alarmed, GroupAlarm alarm, NodeEvents? events) : IThreadPoolWorkItem
+    private sealed class AlarmWorkItem(Action<GroupAlarm> alarmed, GroupAlarm alarm, NodeEvents? events)
+        : IThreadPoolWorkItem
     {
         public void Execute()
         {

@@ -21,7 +21,7 @@ public sealed record NodeSeams
     public required TimeProvider Time { get; init; }
 
     /// <summary>
-    /// Gets the seed for all of the node's randomness: its initial ID, election timeouts and command seeds.
+    /// Gets the seed for all of the node's randomness: the initial node ID, election timeouts and command seeds.
     /// </summary>
     public required ulong Seed { get; init; }
 
@@ -46,20 +46,20 @@ public sealed record NodeSeams
     public Func<ValueTask<NodeVitals>>? Vitals { get; init; }
 
     /// <summary>
-    /// Receives notifications from the application on another node (<see cref="GraftNode.TellMembersAsync"/>). Called
-    /// on the connection's loop, so it must return quickly.
+    /// Receives notifications from the application on another node (<see cref="GraftNode.NotifyMembersAsync"/>). Called
+    /// on the connection's loop, and must return quickly.
     /// </summary>
     internal Action<ReadOnlyMemory<byte>>? Told { get; init; }
 
     /// <summary>
     /// Returns the index after which a group's log entries are still needed. Those entries are retained, unless the log
-    /// grows so long that writes would have to wait for space. Called in the group's turns, so it must return quickly.
+    /// grows so long that writes would have to wait for space. Called in the group's turns, and must return quickly.
     /// Null if no entries need to be retained.
     /// </summary>
     internal Func<GroupId, LogIndex>? NeedsAbove { get; init; }
 
     /// <summary>
-    /// Gets the context that runs all of the node's work. If null, the node uses the thread pool and its own threads.
+    /// Gets the context that runs all of the node's work. If null, the node uses the thread pool and dedicated threads.
     /// </summary>
     public SynchronizationContext? Context { get; init; }
 
@@ -71,7 +71,7 @@ public sealed record NodeSeams
 
     /// <summary>
     /// Gets the simulated latency of the next log fsync and of the next read of old entries. Used only with
-    /// <see cref="Context"/>. If null, there is no latency.
+    /// <see cref="Context"/>. If null, no latency is simulated.
     /// </summary>
     public Func<TimeSpan>? FlushTime { get; init; }
 

@@ -4,7 +4,7 @@ namespace Graft;
 /// The base class of actors, which run their work in turns. Turns never overlap, and run only when requested.
 /// </summary>
 /// <remarks>
-/// An idle actor costs only its memory. All requests made before a turn starts are served by that one turn.
+/// An idle actor costs only memory. All requests made before a turn starts are served by that one turn.
 /// </remarks>
 internal abstract class Actor : IThreadPoolWorkItem
 {
@@ -24,8 +24,8 @@ internal abstract class Actor : IThreadPoolWorkItem
     }
 
     /// <summary>
-    /// Runs a turn inline on the calling thread, unless one is already running or scheduled, which avoids waking
-    /// another thread. The caller must hold no lock and have no other urgent work.
+    /// Runs a turn inline on the calling thread, to avoid waking another thread, unless a turn is already running or
+    /// scheduled. The caller must hold no lock and have no other urgent work.
     /// </summary>
     internal void ScheduleInline()
     {
@@ -38,7 +38,7 @@ internal abstract class Actor : IThreadPoolWorkItem
 
     void IThreadPoolWorkItem.Execute()
     {
-        // Clear the flag before the turn reads its inputs, so that any later request gets another turn.
+        // Clear the flag before the turn reads any input, so that a later request gets another turn.
         Interlocked.Exchange(ref _isRequested, 0);
         try
         {

@@ -3,26 +3,26 @@ using System.Runtime.ExceptionServices;
 namespace Graft;
 
 /// <summary>
-/// Awaits concurrent tasks one after another. The framework's combinators cannot be used, because they leave the
+/// Awaits concurrent tasks sequentially. Combinators such as <c>Task.WhenAll</c> cannot be used, because they leave the
 /// scheduling context.
 /// </summary>
 internal static class ContextTasks
 {
     /// <summary>Waits for all tasks. If any failed, rethrows a real failure in preference to a cancellation.</summary>
-    internal static async Task WhenAllAsync(IEnumerable<Task> begun)
+    internal static async Task WhenAllAsync(IEnumerable<Task> tasks)
     {
         Exception? failure = null;
-        foreach (Task each in (Task[])[.. begun])
+        foreach (Task task in (Task[])[.. tasks])
         {
             try
             {
-                await each;
+                await task;
             }
 #pragma warning disable CA1031 // Rethrown below, after the other tasks have completed.
-            catch (Exception thrown)
+            catch (Exception exception)
 #pragma warning restore CA1031
             {
-                failure = failure is null or OperationCanceledException ? thrown : failure;
+                failure = failure is null or OperationCanceledException ? exception : failure;
             }
         }
 
@@ -33,9 +33,9 @@ internal static class ContextTasks
     }
 
     /// <summary>Waits for all tasks and returns their results in order.</summary>
-    internal static async Task<T[]> WhenAllAsync<T>(IEnumerable<Task<T>> begun)
+    internal static async Task<T[]> WhenAllAsync<T>(IEnumerable<Task<T>> tasks)
     {
-        Task<T>[] all = [.. begun];
+        Task<T>[] all = [.. tasks];
         await WhenAllAsync((IEnumerable<Task>)all);
         var results = new T[all.Length];
         for (int i = 0; i < all.Length; i++)

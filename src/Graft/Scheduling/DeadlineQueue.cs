@@ -5,14 +5,14 @@ namespace Graft;
 
 /// <summary>Serves all of a node's deadlines with one timer.</summary>
 /// <remarks>
-/// When an actor postpones its deadline, as a follower does on every heartbeat, its queue entry isn't moved. Instead it
-/// is requeued when the old time arrives (<see cref="IDeadline.PostponedTo"/>). Postponing is therefore free, and a
-/// thousand busy groups need no more timer calls than one.
+/// When an actor postpones a deadline, as a follower does on every heartbeat, the queue entry isn't moved. Instead, the
+/// entry is requeued when the old time arrives (<see cref="IDeadline.PostponedTo"/>). Postponing is therefore free, and
+/// a thousand busy groups need no more timer calls than one.
 /// </remarks>
 internal sealed class DeadlineQueue : IDisposable
 {
-    // The timer fires this late, so that groups with simultaneous heartbeats wake together and share a frame. It must
-    // not fire early, as a timer with millisecond resolution otherwise would: an actor that is woken early can only set
+    // The timer fires this much late, so that groups with simultaneous heartbeats wake together and share a frame. The
+    // slack also keeps a timer with millisecond resolution from firing early: an actor that is woken early can only set
     // the same deadline again, repeatedly.
     private static readonly TimeSpan Slack = TimeSpan.FromMilliseconds(1);
 
@@ -34,7 +34,6 @@ internal sealed class DeadlineQueue : IDisposable
 
     internal Instant Now => _clock.Now;
 
-    /// <summary>The time provider that the queue uses.</summary>
     internal TimeProvider Time => _clock.Time;
 
     /// <summary>Wakes <paramref name="waiter"/> at the given time, unless an earlier deadline is already set.</summary>
@@ -75,7 +74,7 @@ internal sealed class DeadlineQueue : IDisposable
         }
     }
 
-    // Returns the next waiter that is due. If there is none, arms the timer and returns null.
+    // Returns the next waiter that is due. If none is due, arms the timer and returns null.
     private IDeadline? TakeDue(Instant until)
     {
         lock (_gate)
@@ -125,7 +124,7 @@ internal sealed class DeadlineQueue : IDisposable
         _timerAt = at;
         TimeSpan wait = at - _clock.Now + Slack;
 
-        // Timers accept at most 49 days. If the timer fires early, nothing is due and it is rearmed.
+        // Timers accept at most 49 days. If the timer fires before anything is due, TakeDue rearms the timer.
         wait =
             wait < TimeSpan.Zero ? TimeSpan.Zero
             : wait > WaitMax ? WaitMax

@@ -6,8 +6,7 @@ namespace Graft;
 internal interface IDeadline
 {
     /// <summary>
-    /// The time that this object is queued for, or <see cref="Instant.Never"/> if it isn't queued. Maintained by the
-    /// queue.
+    /// The time that this object is queued for, or <see cref="Instant.Never"/> if not queued. Maintained by the queue.
     /// </summary>
     Instant QueuedFor { get; set; }
 

@@ -16,7 +16,9 @@ internal interface INodeFailure
     /// <summary>Reports a message for the node's operator.</summary>
     void ReportNotice(GroupId group, string text);
 
-    /// <summary>Reports that a state machine threw, so that its group has stopped applying on this node.</summary>
+    /// <summary>
+    /// Reports that a state machine threw an exception, so the group has stopped applying entries on this node.
+    /// </summary>
     void ReportHalted(ApplyHaltedException why);
 
     /// <summary>Reports that the nodes' states have diverged.</summary>

@@ -19,8 +19,8 @@ internal sealed class NodeClock
     internal TimeProvider Time { get; }
 
     /// <summary>
-    /// Whether the clock advances while the machine is suspended. If it doesn't, nothing may rely on elapsed time,
-    /// which rules out leases and bounded-staleness reads.
+    /// Whether the clock advances while the machine is suspended. If not, nothing may rely on elapsed time, which rules
+    /// out leases and bounded-staleness reads.
     /// </summary>
     internal bool CountsSuspend => Time is not ISuspendClock { CountsSuspend: false };
 
@@ -35,7 +35,7 @@ internal sealed class NodeClock
 
     /// <summary>Waits, up to a time limit, for work that may never complete.</summary>
     /// <returns>Whether the work completed in time.</returns>
-    internal async Task<bool> EndsWithinAsync(Task work, TimeSpan limit)
+    internal async Task<bool> CompletesWithinAsync(Task work, TimeSpan limit)
     {
         try
         {
@@ -48,7 +48,7 @@ internal sealed class NodeClock
         }
     }
 
-    // A wait with a timeout completes wherever its task does. This wrapper's task completes on our context, not on the
-    // thread that completes the source.
+    // A wait with a timeout completes on the thread that completes the awaited task. This wrapper's task completes on
+    // our context instead of on that thread.
     private static async Task HereAsync(Task work) => await work;
 }

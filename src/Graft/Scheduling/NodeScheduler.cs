@@ -6,7 +6,7 @@ namespace Graft;
 /// Runs the turns of a node's actors, either on real threads or on the single thread of a simulation.
 /// </summary>
 /// <remarks>
-/// All of a node's own work starts here, so a simulator can control the order of execution by supplying its
+/// All of a node's own work starts here, so a simulator can control the order of execution by supplying a
 /// <see cref="SynchronizationContext"/>. The embedding application's context is never used: a node started from a UI
 /// thread would otherwise wait for that thread to become idle.
 /// </remarks>
@@ -86,8 +86,8 @@ internal sealed class NodeScheduler(SynchronizationContext? context)
     }
 
     /// <summary>
-    /// Runs <paramref name="start"/> so that its awaits continue on this scheduler, without flowing the caller's
-    /// execution context.
+    /// Runs <paramref name="start"/> with async continuations on this scheduler, without flowing the caller's execution
+    /// context.
     /// </summary>
     internal void Start(Action start)
     {

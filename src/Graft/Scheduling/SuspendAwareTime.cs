@@ -8,10 +8,10 @@ namespace Graft;
 /// A time provider for the system clocks whose monotonic clock keeps advancing while the machine is suspended.
 /// </summary>
 /// <remarks>
-/// The framework's monotonic clock stops during suspend on Linux and macOS. A leader on a laptop that was closed for a
-/// minute would wake up believing in a lease that had long expired (thesis §6.4.1; see leases in
-/// docs/internals/protocol.md). On systems without a suitable clock, the framework's is used and nodes don't rely on
-/// leases (<see cref="CountsSuspend"/>).
+/// The .NET monotonic clock stops during suspend on Linux and macOS. A leader on a laptop that was closed for a minute
+/// would wake up and rely on a lease that had long expired (thesis §6.4.1; see leases in docs/internals/protocol.md).
+/// On systems without a suitable clock, the .NET clock is used and nodes don't rely on leases
+/// (<see cref="CountsSuspend"/>).
 /// </remarks>
 public sealed partial class SuspendAwareTime : TimeProvider, ISuspendClock, IMachineClock
 {
@@ -37,12 +37,12 @@ public sealed partial class SuspendAwareTime : TimeProvider, ISuspendClock, IMac
 
     /// <summary>
     /// Gets the number of <see cref="GetTimestamp"/> units per second. The unit is the nanosecond on Linux and macOS,
-    /// and the framework's elsewhere.
+    /// and the .NET default elsewhere.
     /// </summary>
     public override long TimestampFrequency => _isBootTime ? NanosecondsPerSecond : base.TimestampFrequency;
 
     /// <summary>
-    /// Reads the monotonic clock. Its origin is arbitrary, so only the difference between two readings is meaningful.
+    /// Reads the monotonic clock. The origin is arbitrary, so only the difference between two readings is meaningful.
     /// Thread-safe.
     /// </summary>
     public override long GetTimestamp() =>
@@ -65,7 +65,7 @@ public sealed partial class SuspendAwareTime : TimeProvider, ISuspendClock, IMac
     private static partial int ClockGetTime(int clock, out TimeSpec time);
 
     [StructLayout(LayoutKind.Sequential)]
-    [SuppressMessage("Performance", "CA1823", Justification = "The layout is the system's.")]
+    [SuppressMessage("Performance", "CA1823", Justification = "The operating system defines the layout.")]
     private struct TimeSpec
     {
         internal nint Seconds;

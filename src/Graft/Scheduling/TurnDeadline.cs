@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// The deadline of an actor that recomputes it in every turn, so that each value supersedes the previous one.
+/// A deadline that an actor recomputes in every turn, so that each value supersedes the previous one.
 /// </summary>
 internal struct TurnDeadline
 {
@@ -12,7 +12,7 @@ internal struct TurnDeadline
     /// <inheritdoc cref="IDeadline.QueuedFor"/>
     internal Instant QueuedFor { get; set; }
 
-    /// <summary>The deadline computed by the last turn. The queue reads it from another thread.</summary>
+    /// <summary>The deadline computed by the last turn. Read by the queue from another thread.</summary>
     internal Instant Current
     {
         readonly get => new(Volatile.Read(in _current));

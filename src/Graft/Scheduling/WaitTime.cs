@@ -8,8 +8,8 @@ internal static class WaitTime
     private static readonly TimeSpan Min = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// Returns a duration that is valid for a wait or call. It is always positive, even if the deadline has passed
-    /// since it was checked.
+    /// Returns a duration that is valid for a wait or call. The result is always positive, even if the deadline has
+    /// passed since the caller's last check.
     /// </summary>
     internal static TimeSpan Clamp(TimeSpan left) =>
         left > Max ? Max

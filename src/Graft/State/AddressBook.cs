@@ -10,16 +10,17 @@ namespace Graft;
 /// added.
 /// </summary>
 /// <remarks>
-/// An address is only a hint and never an identity, so a wrong one costs just a connection attempt. It may be prefixed
-/// with the node's display name, as <c>name@</c>. The name is kept when a new address is announced without one, so
-/// moving a node doesn't require knowing its name.
+/// An address is only a hint and never an identity, so a wrong one costs just a connection attempt. An address may be
+/// prefixed with the node's display name, as <c>name@</c>. The name is kept when a new address is announced without
+/// one, so a node can be moved without knowing the name.
 /// </remarks>
 internal sealed class AddressBook
 {
     internal const int AddressBytesMax = 255;
 
     /// <summary>
-    /// More than the members of any configuration, including their predecessors. Further announcements are rejected.
+    /// The maximum number of addresses, which exceeds the members of any configuration and their predecessors.
+    /// Announcements of further nodes are rejected.
     /// </summary>
     internal const int RowsMax = 1024;
 

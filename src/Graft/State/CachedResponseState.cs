@@ -8,6 +8,6 @@ internal enum CachedResponseState : byte
     /// <summary>The command was never applied and never will be.</summary>
     Fenced = 1,
 
-    /// <summary>The command was applied, but its response was too large to cache.</summary>
+    /// <summary>The command was applied, but the response was too large to cache.</summary>
     TooLarge = 2,
 }

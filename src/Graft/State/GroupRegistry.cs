@@ -47,7 +47,7 @@ internal sealed class GroupRegistry
         return bytes;
     }
 
-    /// <summary>Encodes the command that deletes a group, which consists of its ID.</summary>
+    /// <summary>Encodes the command that deletes a group. The command consists of the group's ID.</summary>
     internal static byte[] Encode(GroupId group)
     {
         byte[] bytes = new byte[sizeof(ulong)];
@@ -55,7 +55,7 @@ internal sealed class GroupRegistry
         return bytes;
     }
 
-    /// <summary>Records a group unless its ID already exists; the first creation wins.</summary>
+    /// <summary>Records a group unless the ID already exists; the first creation wins.</summary>
     /// <returns>
     /// False if the command is invalid or a limit is reached. The members are empty if the group was deleted.
     /// </returns>
@@ -75,7 +75,7 @@ internal sealed class GroupRegistry
 
         if (group == First)
         {
-            // If the default group were registered, it could be deleted, and this registry with it.
+            // Registering the default group would allow deleting that group, and with it this registry.
             return false;
         }
 
@@ -107,7 +107,7 @@ internal sealed class GroupRegistry
     /// <summary>Restores a previously recorded group.</summary>
     internal bool TryPut(GroupId group, ReadOnlySpan<byte> members)
     {
-        bool isRead = TryReadMembers(members, out Membership read, mayBeNobody: true) && _groups.TryAdd(group, read);
+        bool isRead = TryReadMembers(members, out Membership read, mayBeEmpty: true) && _groups.TryAdd(group, read);
         _deleted += isRead && read.Members.IsEmpty ? 1 : 0;
         return isRead;
     }
@@ -166,8 +166,8 @@ internal sealed class GroupRegistry
         _deleted = 0;
     }
 
-    private static bool TryReadMembers(ReadOnlySpan<byte> bytes, out Membership members, bool mayBeNobody = false) =>
+    private static bool TryReadMembers(ReadOnlySpan<byte> bytes, out Membership members, bool mayBeEmpty = false) =>
         MembershipCodec.TryRead(bytes, out members, out _)
-        && (members.IncomingVoters.Length > 0 || (mayBeNobody && members.Members.IsEmpty))
+        && (members.IncomingVoters.Length > 0 || (mayBeEmpty && members.Members.IsEmpty))
         && !members.IsJoint;
 }

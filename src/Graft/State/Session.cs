@@ -11,7 +11,7 @@ internal sealed class Session(ulong id, long lifetime)
 {
     internal ulong Id { get; } = id;
 
-    /// <summary>Whether the session has a single write, which specifies when it expires.</summary>
+    /// <summary>Whether the session holds a <see cref="SingleWrite"/>, which specifies its own expiry time.</summary>
     internal bool IsSingle => SingleWrite.Is(Id);
 
     internal long Lifetime { get; } = lifetime;
@@ -26,7 +26,8 @@ internal sealed class Session(ulong id, long lifetime)
     internal ulong Floor { get; set; }
 
     /// <summary>
-    /// The cached responses for sequence numbers from the floor on. Fenced numbers are included, without a response.
+    /// The cached responses for sequence numbers at or above the floor. Fenced numbers are included, without a
+    /// response.
     /// </summary>
     internal SortedDictionary<ulong, SessionAnswer> Answers { get; } = [];
 

@@ -5,8 +5,8 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Deduplicates commands by session and sequence number, and caches their responses. Part of the replicated state, so
-/// it is the same on every node (thesis §6.3).
+/// Deduplicates commands by session and sequence number, and caches their responses. The table is part of the
+/// replicated state, and so is the same on every node (thesis §6.3).
 /// </summary>
 /// <remarks>
 /// <para>(S1) A sequence number changes the state at most once. Every repetition gets the first response.</para>
@@ -22,12 +22,11 @@ namespace Graft;
 /// </para>
 /// <para>
 /// (S4) Nothing depends on when a response becomes available. Commands are applied in batches whose boundaries differ
-/// between nodes, so a sequence number is registered as soon as it is checked, and only its response is filled in
-/// later.
+/// between nodes, so the check registers a sequence number immediately, and only the response is filled in later.
 /// </para>
 /// <para>
-/// (S5) An unknown <see cref="SingleWrite"/> is executed, so it must not be forgotten before its expiry time. It is
-/// never evicted, and at most <see cref="SinglesMax"/> are accepted.
+/// (S5) A <see cref="SingleWrite"/> that is not in the table is executed, so single writes must be remembered until
+/// they expire. They are never evicted, and at most <see cref="SinglesMax"/> are accepted.
 /// </para>
 /// </remarks>
 internal sealed class SessionTable
@@ -38,8 +37,7 @@ internal sealed class SessionTable
     internal const long AnswerBytesMax = 64 << 20;
 
     /// <summary>
-    /// The maximum size of a cached response, in bytes. This limits the responses added between two prunes to a quarter
-    /// of a GiB.
+    /// The maximum size of a cached response, in bytes. This limits the responses added between two prunes to 256 MiB.
     /// </summary>
     internal const int AnswerMax = 256 << 10;
 
@@ -69,10 +67,10 @@ internal sealed class SessionTable
     internal int Count => _sessions.Count;
 
     /// <summary>Opens a session.</summary>
-    /// <param name="index">The index of the entry that opens the session, which becomes its ID.</param>
+    /// <param name="index">The index of the entry that opens the session. Becomes the session ID.</param>
     /// <param name="clock">The session clock in that entry.</param>
     /// <param name="lifetime">
-    /// The idle timeout. It comes from the log, because a local option could differ between nodes.
+    /// The idle timeout. Taken from the log, because a local option could differ between nodes.
     /// </param>
     internal void Open(LogIndex index, long clock, TimeSpan lifetime)
     {
@@ -138,8 +136,7 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Checks a command's sequence number, and registers it if it is new. Its response is added later by
-    /// <see cref="Record"/>.
+    /// Checks a command's sequence number, and registers a new number. <see cref="Record"/> adds the response later.
     /// </summary>
     internal SessionVerdict Check(LogIndex index, in EntryEnvelope envelope, out SessionAnswer answer)
     {
@@ -168,7 +165,7 @@ internal sealed class SessionTable
 
         if ((envelope.Sequence < session.Floor && !Planted.ForgottenIsApplied) || envelope.Sequence == ulong.MaxValue)
         {
-            // The maximum sequence number is refused, because no floor could lie above it.
+            // The maximum sequence number is rejected, because the floor could never advance past that number.
             return SessionVerdict.Forgotten;
         }
 
@@ -188,7 +185,7 @@ internal sealed class SessionTable
         Rows?.MarkChanged(new StateKey(StateRowKind.Answer, session.Id, envelope.Sequence));
         if (session.Answers.Count > AnswersMax)
         {
-            // The client has more writes in flight than the limit, so a retry of the oldest won't get its response.
+            // The client has more writes in flight than the limit, so a retry of the oldest gets no cached response.
             Forget(session, FirstOf(session.Answers).Key + 1);
         }
 
@@ -202,15 +199,15 @@ internal sealed class SessionTable
     {
         if (
             _sessions.TryGetValue(id, out Session? session)
-            && session.Answers.TryGetValue(sequence, out SessionAnswer place)
+            && session.Answers.TryGetValue(sequence, out SessionAnswer cached)
         )
         {
             bool isTooLarge = answer.Length > AnswerMax;
             answer = isTooLarge ? default : answer;
-            session.Answers[sequence] = place with
+            session.Answers[sequence] = cached with
             {
                 Answer = answer,
-                Fate = isTooLarge ? CachedResponseState.TooLarge : place.Fate,
+                Fate = isTooLarge ? CachedResponseState.TooLarge : cached.Fate,
             };
             Rows?.MarkChanged(new StateKey(StateRowKind.Answer, id, sequence));
             session.AnswerBytes += answer.Length;
@@ -452,8 +449,8 @@ internal sealed class SessionTable
         (Clock, _answerBytes) = (0, 0);
     }
 
-    // The table has one monotonic clock, advanced only by entries. Otherwise a leader whose clock is behind its
-    // predecessor's could make one node expire a session that another keeps (bug museum, I05).
+    // The table has one monotonic clock, advanced only by entries. Otherwise a leader whose clock lags the previous
+    // leader's could make one node expire a session that another keeps (known bug I05).
     private void Advance(long clock)
     {
         Clock = Math.Max(Clock, clock);
@@ -470,7 +467,7 @@ internal sealed class SessionTable
 
     private SortedSet<(long Expires, ulong Id)> OrderOf(Session session) => session.IsSingle ? _singles : _byExpiry;
 
-    // Refuse an expired single write, because it may have been executed and forgotten.
+    // Reject an expired single write, which may already have been executed and forgotten.
     private bool TryBeginSingle(in EntryEnvelope envelope)
     {
         long until = unchecked((long)envelope.Sequence);
@@ -525,8 +522,8 @@ internal sealed class SessionTable
 
     private static KeyValuePair<ulong, SessionAnswer> FirstOf(SortedDictionary<ulong, SessionAnswer> answers)
     {
-        using SortedDictionary<ulong, SessionAnswer>.Enumerator each = answers.GetEnumerator();
-        each.MoveNext();
-        return each.Current;
+        using SortedDictionary<ulong, SessionAnswer>.Enumerator enumerator = answers.GetEnumerator();
+        enumerator.MoveNext();
+        return enumerator.Current;
     }
 }

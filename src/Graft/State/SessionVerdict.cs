@@ -10,7 +10,7 @@ internal enum SessionVerdict
     Answered,
 
     /// <summary>
-    /// The sequence number is below the session's floor: the client has acknowledged its response, or it was evicted.
+    /// The sequence number is below the session's floor: the response was acknowledged by the client, or evicted.
     /// </summary>
     Forgotten,
 
@@ -20,6 +20,6 @@ internal enum SessionVerdict
     /// <summary>The session is unknown: expired, closed, or never opened.</summary>
     Expired,
 
-    /// <summary>The command was applied, but its response was too large to cache.</summary>
+    /// <summary>The command was applied, but the response was too large to cache.</summary>
     TooLarge,
 }

@@ -4,8 +4,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// The entries that this state has skipped because the log says to (docs/internals/node.md, M14). The set is
-/// replicated, and entries are never removed.
+/// The entries that were skipped in this state because of a skip request in the log (docs/internals/node.md, M14). The
+/// set is replicated, and entries are never removed.
 /// </summary>
 /// <remarks>Snapshot format: count u32, then one index u64 per entry, in ascending order.</remarks>
 internal sealed class SkippedEntrySet
@@ -49,7 +49,8 @@ internal sealed class SkippedEntrySet
         if (count is < 0 or > EntriesMax)
         {
             throw new InvalidDataException(
-                $"The snapshot's state speaks of {count} entries that were passed over; at most {EntriesMax} were expected."
+                $"The snapshot is invalid: the number of skipped entries must be between 0 and {EntriesMax}, "
+                    + $"but is {count}."
             );
         }
 

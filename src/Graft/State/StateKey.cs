@@ -13,7 +13,8 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
     /// <summary>Orders keys in the same way as their encoded bytes.</summary>
     internal static Comparer<StateKey> Order { get; } =
         Comparer<StateKey>.Create(
-            static (one, other) => (one.Kind, one.Owner, one.Number).CompareTo((other.Kind, other.Owner, other.Number))
+            static (left, right) =>
+                (left.Kind, left.Owner, left.Number).CompareTo((right.Kind, right.Owner, right.Number))
         );
 
     internal byte[] ToBytes()

@@ -15,7 +15,7 @@ namespace Graft;
 ///                                      time of the last command i64; session clock i64
 /// address   2, node                    the address, UTF-8
 /// session   3, session                 last used i64, floor u64, lifetime i64
-/// answer    4, session, number         index u64, state u8 (CachedResponseState), response
+/// response  4, session, number         index u64, state u8 (CachedResponseState), response
 /// group     5, group                   the initial members (MembershipCodec)
 /// skip      6, index                   1: the entry was skipped
 /// </code>
@@ -76,7 +76,7 @@ internal sealed class StateRows(SystemState state, MachineContext context)
         {
             if (row.Value is not { } value || !StateKey.TryRead(row.Key.Span, out StateKey key))
             {
-                throw Unreadable($"the row {Convert.ToHexString(row.Key.Span)} has no form that is known");
+                throw Unreadable($"row {Convert.ToHexString(row.Key.Span)} has an unknown format");
             }
 
             switch (key.Kind)
@@ -107,7 +107,7 @@ internal sealed class StateRows(SystemState state, MachineContext context)
             Require(state.Sessions.TryReadRow(key, value), key);
         }
 
-        return applied ?? throw Unreadable("the row with the place in the log is missing");
+        return applied ?? throw Unreadable("the header row with the log position is missing");
     }
 
     private StateCommit Take(EntryId applied, bool replacesRows)
@@ -160,14 +160,20 @@ internal sealed class StateRows(SystemState state, MachineContext context)
         uint version = bytes.Length < sizeof(uint) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(bytes);
         if (version != Version || bytes.Length != HeaderSize)
         {
-            throw Unreadable($"it has version {version} in {bytes.Length} bytes; this program reads version {Version}");
+            throw Unreadable(
+                $"the header row has format version {version} and {bytes.Length} bytes, but this version of Graft "
+                    + $"requires format version {Version} and {HeaderSize} bytes"
+            );
         }
 
         var cluster = new ClusterId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[4..]));
         var group = new GroupId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[12..]));
         if (cluster != context.Cluster || group != context.Group)
         {
-            throw Unreadable($"it belongs to {group} of {cluster}, and this is {context.Group} of {context.Cluster}");
+            throw Unreadable(
+                $"the state belongs to group {group} of cluster {cluster}, but this is group {context.Group} of "
+                    + $"cluster {context.Cluster}"
+            );
         }
 
         state.Begin(
@@ -184,10 +190,9 @@ internal sealed class StateRows(SystemState state, MachineContext context)
     {
         if (!isRead)
         {
-            throw Unreadable($"{key} doesn't parse");
+            throw Unreadable($"row {key} cannot be parsed");
         }
     }
 
-    private static InvalidDataException Unreadable(string why) =>
-        new($"The state on this disk can't be gone on with: {why}.");
+    private static InvalidDataException Unreadable(string reason) => new($"Cannot load the state from disk: {reason}.");
 }

@@ -6,7 +6,7 @@ namespace Graft;
 /// The node's own state that is replicated along with the application's: sessions, addresses, groups and the log time.
 /// </summary>
 /// <remarks>
-/// In a snapshot, it precedes the state machine's bytes:
+/// In a snapshot, the system state precedes the state machine's bytes:
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
 ///      0     4  version: 3 if entries were skipped, else 2, which older versions can read too
@@ -23,8 +23,8 @@ namespace Graft;
 internal sealed class SystemState
 {
     /// <summary>
-    /// If the log time is more than this ahead of an entry's timestamp, the leaders' clock is considered to have been
-    /// corrected. All nodes must use the same value.
+    /// If the log time is ahead of an entry's timestamp by more than this, the leader's clock is considered to have
+    /// been corrected. All nodes must use the same value.
     /// </summary>
     internal static readonly TimeSpan CorrectionMin = TimeSpan.FromSeconds(10);
 
@@ -56,7 +56,7 @@ internal sealed class SystemState
     /// <summary>Advances the log time, and returns the timestamp for a command with the given leader time.</summary>
     internal DateTimeOffset Advance(long wallTicks)
     {
-        // Never go backwards, even if a leader's clock is behind its predecessor's. Clamp out-of-range values to the
+        // Never go backwards, even if a leader's clock lags the previous leader's. Clamp out-of-range values to the
         // last valid date.
         long lifted = Planted.TimeGoesBack ? wallTicks : Math.Max(WallTicks, wallTicks);
         WallTicks = Math.Clamp(lifted, 0, DateTime.MaxValue.Ticks - DateTime.UnixEpoch.Ticks);
@@ -99,7 +99,7 @@ internal sealed class SystemState
     /// Reads the system state from the start of a snapshot's content. The rest belongs to the state machine.
     /// </summary>
     /// <exception cref="InvalidDataException">
-    /// The content was written by a newer version, or by a faulty one, since its checksums are valid.
+    /// The content is invalid despite valid checksums, so a newer or faulty version must have written the snapshot.
     /// </exception>
     internal void Restore(Stream content)
     {
@@ -111,7 +111,8 @@ internal sealed class SystemState
         if (version is 0 or > Version)
         {
             throw new InvalidDataException(
-                $"The snapshot's state has version {version}; this program reads versions up to {Version}."
+                $"The snapshot's system state has format version {version}, but this version of Graft supports only "
+                    + $"versions 1 to {Version}."
             );
         }
 
@@ -132,8 +133,8 @@ internal sealed class SystemState
         )
         {
             throw new InvalidDataException(
-                $"The snapshot's state speaks of {addresses}, {sessions} and {groups} bytes, and the snapshot has "
-                    + $"{content.Length}."
+                $"The snapshot is invalid: its header declares {addresses} bytes of addresses, {sessions} bytes of "
+                    + $"sessions and {groups} bytes of groups, but the snapshot has {content.Length} bytes."
             );
         }
 
@@ -148,7 +149,8 @@ internal sealed class SystemState
         )
         {
             throw new InvalidDataException(
-                "The snapshot's sessions, addresses or groups don't parse, though its checksums are right."
+                "The snapshot is invalid: its sessions, addresses or groups cannot be parsed, although the "
+                    + "checksums are correct."
             );
         }
 

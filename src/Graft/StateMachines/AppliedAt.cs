@@ -7,11 +7,11 @@ namespace Graft;
 /// </summary>
 /// <param name="Index">The command's index in the log.</param>
 /// <param name="Time">
-/// The leader's wall clock when it accepted the command. Never earlier than the previous command's time.
+/// The leader's wall clock time when the command was accepted. Never earlier than the previous command's time.
 /// </param>
 /// <param name="Seed">
-/// A random seed that the leader generated for this command. Seed your random number generator with it to get the same
-/// numbers on every node.
+/// A random seed that the leader generated for this command. Seed your random number generator with this value to get
+/// the same numbers on every node.
 /// </param>
 /// <remarks>
 /// A state machine must use these values as its only source of time and randomness. Local sources such as

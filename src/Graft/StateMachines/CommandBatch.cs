@@ -28,7 +28,7 @@ public sealed class CommandBatch
     /// <summary>Sets a command's result. A command whose result is not set gets an empty one.</summary>
     /// <param name="position">The command's position. Must be less than <see cref="Count"/>.</param>
     /// <param name="answer">
-    /// The result. It is cached for as long as the caller's session may retry, so the bytes must not be modified
+    /// The result. The bytes are cached for as long as the caller's session may retry, so they must not be modified
     /// afterwards.
     /// </param>
     /// <exception cref="IndexOutOfRangeException">The position is out of range.</exception>

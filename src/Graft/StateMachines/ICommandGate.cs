@@ -1,19 +1,21 @@
 namespace Graft;
 
 /// <summary>
-/// Validates commands before they enter the log. Implement it in addition to <see cref="IStateMachine"/> if the state
-/// machine can recognize its commands from their bytes.
+/// Validates commands before they enter the log. Implement this interface in addition to <see cref="IStateMachine"/> if
+/// the state machine can recognize valid commands from their bytes.
 /// </summary>
 public interface ICommandGate
 {
-    /// <summary>Validates a command on the leader before it is proposed. May be called on any thread.</summary>
+    /// <summary>
+    /// Validates a command on the leader before the command is proposed. May be called on any thread.
+    /// </summary>
     /// <returns>The bytes to propose.</returns>
     /// <exception cref="RejectedException">This state machine cannot read the command.</exception>
     ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command);
 }
 
 /// <summary>
-/// A gate that marks the commands it admits. Its state machine ignores other commands, so they may safely be in the
+/// A gate that marks admitted commands. The state machine tolerates unmarked commands, so they may safely be in the
 /// log.
 /// </summary>
 internal interface IMarkingGate : ICommandGate;

@@ -2,18 +2,18 @@ namespace Graft;
 
 /// <summary>
 /// Computes a short digest of a state machine's state, so that nodes can compare their states at the same entry.
-/// Implement it in addition to <see cref="IStateMachine"/>.
+/// Implement this interface in addition to <see cref="IStateMachine"/>.
 /// </summary>
 /// <remarks>
 /// <see cref="NodeOptions.CompareInterval"/> controls how often states are compared. A node whose state differs from
-/// that of a majority of voters stops applying entries until it has a snapshot from one of them
+/// that of a majority of voters stops applying entries until it has a snapshot from one of those voters
 /// (<see cref="ApplyHaltedException"/>). Every difference raises <see cref="GroupAlarmKind.StatesDiffer"/>.
 /// </remarks>
 public interface IDigest
 {
     /// <summary>
-    /// Starts a digest of the current state. Must return quickly, because commands wait for it. The digest is then
-    /// computed while commands continue to be applied.
+    /// Starts a digest of the current state. Must return quickly, because commands wait for this call. The digest is
+    /// then computed while commands continue to be applied.
     /// </summary>
     /// <remarks>
     /// Never called concurrently with another call to the state machine. An exception halts applying on this node, like

@@ -3,22 +3,22 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// A state machine that persists its state in its own storage, so that a restart resumes from the stored state instead
-/// of rebuilding it.
+/// A state machine with its own persistent storage, so that a restart resumes from the stored state instead of
+/// rebuilding the state from the log.
 /// </summary>
 /// <remarks>
 /// <para>
-/// The node's own state (sessions, node addresses and the last applied entry) changes with the same entries, and must
-/// be persisted atomically with them. If it were newer than the application's state, commands that were never applied
-/// would be rejected; if it were older, they would be applied twice. It is therefore stored in the state machine's own
-/// transaction, as opaque rows.
+/// The node's system state (sessions, node addresses and the last applied entry) changes with the same entries as the
+/// application's state, and both must be persisted atomically. If the system state were newer, commands that were never
+/// applied would be rejected; if older, commands would be applied twice. The system state is therefore stored in the
+/// state machine's own transaction, as opaque rows.
 /// </para>
 /// <para>
-/// Each call to <see cref="IStateMachine.ApplyAsync"/> modifies an open transaction. <see cref="CommitAsync"/> ends it,
-/// and no query may see its changes before then. The commands' bytes remain valid until the commit, unless
-/// <see cref="TryLeaveOpen"/> defers it, so a state machine that had to roll back can apply them again.
-/// <see cref="IStateMachine.RestoreAsync"/> prepares a new state, and the following commit replaces the old state with
-/// it. After a crash there must be either one complete state or none, in which case <see cref="OpenAsync"/> returns no
+/// Each call to <see cref="IStateMachine.ApplyAsync"/> modifies an open transaction. <see cref="CommitAsync"/> ends the
+/// transaction, and no query may see the changes before then. The commands' bytes remain valid until the commit, unless
+/// <see cref="TryLeaveOpen"/> defers the commit, so a state machine that had to roll back can apply the commands again.
+/// <see cref="IStateMachine.RestoreAsync"/> prepares a new state, which replaces the old state at the following commit.
+/// After a crash there must be either one complete state or none, in which case <see cref="OpenAsync"/> returns no
 /// rows.
 /// </para>
 /// <para>
@@ -30,7 +30,7 @@ namespace Graft;
 /// entries are applied again after a restart.
 /// </para>
 /// <para>
-/// If the state machine implements <see cref="IAsyncDisposable"/> or <see cref="IDisposable"/>, it is disposed with the
+/// A state machine that implements <see cref="IAsyncDisposable"/> or <see cref="IDisposable"/> is disposed with the
 /// node. Changes that are uncommitted at that point are never committed.
 /// </para>
 /// </remarks>
@@ -38,17 +38,17 @@ public interface IDiskStateMachine : IStateMachine
 {
     /// <summary>
     /// Gets the index of the last entry that is guaranteed to survive a power loss, or zero if there is none. Read
-    /// after an open, a commit and a checkpoint. It must never decrease, except through a restore.
+    /// after an open, a commit and a checkpoint. The value must never decrease, except through a restore.
     /// </summary>
     LogIndex Durable { get; }
 
     /// <summary>Opens the stored state. Called once, before any other method.</summary>
     /// <param name="context">The cluster, node and group that own the state.</param>
-    /// <returns>All rows of the last surviving commit. Empty if there is no state, or no complete one.</returns>
+    /// <returns>All rows of the last surviving commit, or an empty list if no complete state exists.</returns>
     ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context);
 
     /// <summary>
-    /// Commits everything that was applied or restored since the last commit, and makes it visible to queries.
+    /// Commits all changes that were applied or restored since the last commit, and makes them visible to queries.
     /// </summary>
     /// <param name="commit">The node's data to store in the same transaction. Valid until the call completes.</param>
     ValueTask CommitAsync(StateCommit commit);
@@ -56,7 +56,7 @@ public interface IDiskStateMachine : IStateMachine
     /// <summary>
     /// Returns whether the commit can be deferred until more entries are applied, because the transaction is small. One
     /// commit for several writes costs little more than a commit for one. Called between two batches, instead of a
-    /// commit. If it returns true, the state machine must not retain any of the batch's bytes. The commit follows
+    /// commit. After returning true, the state machine must not retain any of the batch's bytes. The commit follows
     /// shortly, and always before a query, a snapshot or any other request.
     /// </summary>
     bool TryLeaveOpen() => false;
@@ -65,13 +65,13 @@ public interface IDiskStateMachine : IStateMachine
     /// Gets whether the state machine's disk has no space for new commands. While this is true and this node is the
     /// leader, the group rejects commands (<see cref="RejectReason.DiskFull"/>). Commands already in the log are still
     /// applied, so return true while there is still space for them. Read in every turn of the group, from any thread,
-    /// so it must return immediately.
+    /// and must return immediately.
     /// </summary>
     bool IsDiskFull => false;
 
     /// <summary>
     /// Returns whether there is enough disk space to append a command to the log. Called on the leader, from any
-    /// thread, so it must return immediately. A full disk could never recover if nothing could be deleted, so accept
+    /// thread, and must return immediately. A full disk could never recover if nothing could be deleted, so accept
     /// commands that free space, and reserve some space for them.
     /// </summary>
     /// <param name="command">The command.</param>
@@ -88,26 +88,27 @@ public interface IDiskStateMachine : IStateMachine
 
     /// <summary>
     /// Gets whether queries may run concurrently with applying commands. If so, <see cref="IStateMachine.QueryAsync"/>
-    /// is still started between two batches, and must fix the state that it will read before its first await. Several
-    /// queries may be running at once, even while the state machine is disposed.
+    /// is still started between two batches, and must pin the state to read before the first await. Several queries may
+    /// be running at once, even while the state machine is disposed.
     /// </summary>
     bool QueriesRunBeside => false;
 
     /// <summary>
     /// Whether the state machine's commands use <see cref="AppliedAt.Clock"/>. If so, a leader whose clock is far
-    /// behind the log time writes its own clock's time. For other state machines, <see cref="AppliedAt.Time"/> advances
-    /// at half speed until the clock has caught up. Read from any thread, so it must return immediately.
+    /// behind the log time stamps entries with its own clock's time. For other state machines,
+    /// <see cref="AppliedAt.Time"/> advances at half speed until the clock has caught up. Read from any thread, and
+    /// must return immediately.
     /// </summary>
     internal bool FollowsClock => false;
 
     /// <summary>
     /// Whether the state is rarely read on followers, which then delay entries to apply them in batches. Read from any
-    /// thread, so it must return immediately.
+    /// thread, and must return immediately.
     /// </summary>
     internal bool IsUnreadOnFollowers => false;
 
     /// <summary>
-    /// Returns whether a command must be applied in its own transaction. The result must depend only on the command.
+    /// Returns whether a command must be applied in a separate transaction. The result must depend only on the command.
     /// </summary>
     /// <param name="command">The command.</param>
     bool StandsAlone(ReadOnlyMemory<byte> command) => false;

@@ -1,7 +1,7 @@
 namespace Graft;
 
 /// <summary>
-/// A state machine that needs initialization, with its cluster, node and group, before its first call.
+/// A state machine that must be initialized with the cluster, node and group before any other call.
 /// </summary>
 internal interface IMachineStart
 {

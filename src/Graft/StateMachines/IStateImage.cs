@@ -1,7 +1,7 @@
 namespace Graft;
 
 /// <summary>
-/// A captured state that is not affected by later commands. Disposed after it has been written or abandoned.
+/// A captured state that is not affected by later commands. Disposed after being written or abandoned.
 /// </summary>
 public interface IStateImage : IDisposable
 {
@@ -13,6 +13,6 @@ public interface IStateImage : IDisposable
     /// If this method throws, no snapshot is taken and the log is kept. The next attempt uses a new image.
     /// </remarks>
     /// <param name="image">The destination stream. Writes block on disk I/O.</param>
-    /// <param name="cancellation">Canceled when the node is stopping or the snapshot is no longer needed.</param>
+    /// <param name="cancellation">Canceled when the node is stopping or the snapshot has become unnecessary.</param>
     ValueTask WriteAsync(Stream image, CancellationToken cancellation);
 }

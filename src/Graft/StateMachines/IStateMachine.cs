@@ -1,8 +1,8 @@
 namespace Graft;
 
 /// <summary>
-/// The state machine that replicated commands are applied to. Its state is kept in memory, and is rebuilt at each start
-/// from a snapshot and the log after it.
+/// The state machine that replicated commands are applied to. The state is kept in memory, and is rebuilt at each start
+/// from a snapshot and the subsequent log entries.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -12,21 +12,21 @@ namespace Graft;
 /// </para>
 /// <para>
 /// The state machine must be deterministic: the same commands in the same order must produce the same state and results
-/// on every node. If a command cannot be executed, return a result that says so. <see cref="ApplyAsync"/> must not
-/// throw in that case: an exception means that <em>this node</em> has failed, and it stops applying entries
+/// on every node. If a command cannot be executed, return an error result. <see cref="ApplyAsync"/> must not throw in
+/// that case: an exception means that <em>this node</em> has failed, and the node stops applying entries
 /// (<see cref="ApplyHaltedException"/>). If all nodes have halted at the same entry, <see cref="GraftGroup.SkipAsync"/>
-/// makes them skip it. Exceptions from <see cref="QueryAsync"/> are different: they only fail that query.
+/// makes them skip that entry. Exceptions from <see cref="QueryAsync"/> are different: they only fail that query.
 /// </para>
 /// <para>
-/// If the state machine implements <see cref="IAsyncDisposable"/> or <see cref="IDisposable"/>, it is disposed when the
-/// group stops on its node.
+/// A state machine that implements <see cref="IAsyncDisposable"/> or <see cref="IDisposable"/> is disposed when the
+/// group stops on the node.
 /// </para>
 /// </remarks>
 public interface IStateMachine
 {
     /// <summary>
-    /// Applies committed commands in order. Each command after the state that was started with or last restored is
-    /// passed exactly once. So after <see cref="RestoreAsync"/>, a command may be passed again.
+    /// Applies committed commands in order. Each command that follows the initial or last restored state is passed
+    /// exactly once. So after <see cref="RestoreAsync"/>, a command may be passed again.
     /// </summary>
     /// <param name="batch">The commands, and the slots for their results. Valid until the call completes.</param>
     ValueTask ApplyAsync(CommandBatch batch);
@@ -34,7 +34,7 @@ public interface IStateMachine
     /// <summary>Runs a query against the current state. Must not modify the state.</summary>
     /// <param name="query">The query, in an application-defined format.</param>
     /// <param name="cancellation">Canceled when the caller abandons the query.</param>
-    /// <returns>The result. Its bytes must not be modified afterwards.</returns>
+    /// <returns>The result. The bytes must not be modified afterwards.</returns>
     /// <exception cref="OperationCanceledException">
     /// Completes the query as canceled. Any other exception reaches the caller as a <see cref="QueryFailedException"/>,
     /// and the state machine keeps running.
@@ -42,8 +42,8 @@ public interface IStateMachine
     ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation);
 
     /// <summary>
-    /// Captures the current state for a snapshot. Must return quickly, because commands wait for it. The image is then
-    /// written while commands continue to be applied.
+    /// Captures the current state for a snapshot. Must return quickly, because commands wait for this call. The image
+    /// is then written while commands continue to be applied.
     /// </summary>
     /// <exception cref="NotSupportedException">
     /// The state machine cannot take snapshots, now or at all. The log is then kept in full and replayed at each start.
@@ -55,7 +55,7 @@ public interface IStateMachine
     /// Replaces the state with one written by <see cref="IStateImage.WriteAsync"/>, on this node or another.
     /// </summary>
     /// <param name="image">
-    /// A stream that contains exactly the image. Its bytes are verified before they are returned. Reading may fail
+    /// A stream that contains exactly the image. The bytes are verified before they are returned. Reading may fail
     /// partway; let the exception propagate, and the partially restored state will not be queried.
     /// </param>
     ValueTask RestoreAsync(Stream image);

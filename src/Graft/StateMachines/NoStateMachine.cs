@@ -4,13 +4,13 @@ namespace Graft;
 /// A placeholder for the default group of an application that has state machines only in other groups.
 /// </summary>
 /// <remarks>
-/// Every node hosts the default group, because its log lists the cluster's nodes and groups. The application may add a
-/// state machine for it later, which then starts empty.
+/// Every node hosts the default group, whose log lists the cluster's nodes and groups. The application may later add a
+/// state machine for the default group, which then starts empty.
 /// </remarks>
 internal sealed class NoStateMachine : IStateMachine, ICommandGate
 {
     private const string Missing =
-        "This node's program has no state machine for its first group: call AddGraft with one.";
+        "The application on this node has no state machine for the default group. Register one with AddGraft.";
 
     // Written to snapshots instead of a state.
     private static readonly byte[] Mark = "graft: no state"u8.ToArray();
@@ -36,8 +36,8 @@ internal sealed class NoStateMachine : IStateMachine, ICommandGate
         throw new RejectedException(RejectReason.Malformed, Missing);
 
     /// <summary>
-    /// Reached only if a node with a newer application was the leader. This node halts here, and resumes once it is
-    /// updated.
+    /// Reached only if a node with a newer application was the leader. This node halts here, and resumes once the
+    /// application is updated.
     /// </summary>
     public ValueTask ApplyAsync(CommandBatch batch) => throw new NotSupportedException(Missing);
 

@@ -8,7 +8,7 @@ public static class StateDigest
 {
     /// <summary>Creates a digest over the bytes that a captured state writes.</summary>
     /// <param name="image">
-    /// A captured state. Equal states must write identical bytes on every node. It is disposed with the digest.
+    /// A captured state, which is disposed with the digest. Equal states must write identical bytes on every node.
     /// </param>
     public static IStateDigest Of(IStateImage image) => new ImageDigest(image);
 

@@ -2,8 +2,8 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>A condition that needs an operator's action. The node keeps running.</summary>
+/// <summary>An alert about a condition that needs an operator's action. The node keeps running.</summary>
 /// <param name="Group">The affected group.</param>
-/// <param name="Kind">The kind of alarm.</param>
-/// <param name="Message">A description of what happened and what to do.</param>
+/// <param name="Kind">The kind of alert.</param>
+/// <param name="Message">A description of the problem and the remedy.</param>
 public sealed record GroupAlarm(GroupId Group, GroupAlarmKind Kind, string Message);

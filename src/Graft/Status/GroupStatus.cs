@@ -4,10 +4,10 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// The status of one group on one node at a point in time. It can also explain in text why there is no leader, why the
-/// group is slow, and what to do.
+/// The status of one group on one node at a point in time. <see cref="Explain"/> describes in text why the group is
+/// leaderless or slow, and how to fix the problem.
 /// </summary>
-/// <remarks>The status is computed locally. It is available without a quorum, and for a stopped group.</remarks>
+/// <remarks>The status is computed locally, and is available without a quorum and for a stopped group.</remarks>
 public sealed record GroupStatus
 {
     /// <summary>Gets the group.</summary>
@@ -17,7 +17,7 @@ public sealed record GroupStatus
     public required NodeId Node { get; init; }
 
     /// <summary>
-    /// Gets this node's role in the group, or its last known role if the group has stopped on this node.
+    /// Gets this node's role in the group, or the last known role if the group has stopped on this node.
     /// </summary>
     public required Role Role { get; init; }
 
@@ -25,12 +25,12 @@ public sealed record GroupStatus
     public required Term Term { get; init; }
 
     /// <summary>
-    /// Gets the leader as known to this node, or null if it knows of none or the group has stopped on this node.
+    /// Gets the leader as known to this node, or null if no leader is known or the group has stopped on this node.
     /// </summary>
     public required NodeId? Leader { get; init; }
 
     /// <summary>
-    /// Gets the configuration in effect on this node: the last one in its log, whether or not it is committed.
+    /// Gets the configuration in effect on this node: the last one in the log, whether committed or not.
     /// </summary>
     public required Membership Membership { get; init; }
 
@@ -50,13 +50,13 @@ public sealed record GroupStatus
     public required RaftStatus? Raft { get; init; }
 
     /// <summary>
-    /// Gets the entries whose payloads are stored by too few voters, because a witness stood in for an unavailable
-    /// voter. With two full members and a witness, they have a single copy. Only the leader reports this; it is null on
-    /// other nodes and when there is no shortage.
+    /// Gets the entries whose payloads are stored by too few voters, because a witness substituted for an unavailable
+    /// voter. With two full members and a witness, these entries have a single copy. Null if all entries have enough
+    /// copies, and on nodes other than the leader.
     /// </summary>
     public CopyShortage? CopyShortage => Raft?.CopyShortage;
 
-    /// <summary>Gets the reason that the group has stopped on this node, or null while it is running.</summary>
+    /// <summary>Gets the reason that the group has stopped on this node, or null while the group is running.</summary>
     public required string? Ended { get; init; }
 
     /// <summary>Gets the other members and this node's links to them.</summary>
@@ -90,7 +90,7 @@ public sealed record GroupStatus
     public required bool IsSnapshotUnderWay { get; init; }
 
     /// <summary>
-    /// Gets whether the state machine is opening its on-disk state or restoring a snapshot. Reads wait meanwhile.
+    /// Gets whether the state machine is opening the on-disk state or restoring a snapshot. Reads wait meanwhile.
     /// </summary>
     public required bool IsRestoring { get; init; }
 
@@ -106,7 +106,9 @@ public sealed record GroupStatus
     /// </summary>
     internal TimeSpan LogTimeExcess { get; init; }
 
-    /// <summary>Gets the reason that the state machine has stopped applying entries, or null if it hasn't.</summary>
+    /// <summary>
+    /// Gets the reason that the state machine has stopped applying entries, or null if it has not halted.
+    /// </summary>
     public required ApplyHaltedException? Halted { get; init; }
 
     /// <summary>
@@ -144,8 +146,8 @@ public sealed record GroupStatus
         && (IsWitness || (Halted is null && !IsRestoring && ApplyLag <= StatusExplanation.ApplyLagMax));
 
     /// <summary>
-    /// Returns a human-readable description of any problems and what to do about them, most urgent first, and of who is
-    /// the leader. The wording may change.
+    /// Returns a human-readable description of any problems and their remedies, most urgent first, and of the current
+    /// leader. The wording may change.
     /// </summary>
     public string Explain() => string.Join(" ", StatusExplanation.Of(this));
 }

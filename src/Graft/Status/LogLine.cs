@@ -7,8 +7,10 @@ namespace Graft;
 /// <param name="Kind">
 /// The kind of entry, as one word: <c>Command</c> for an application's write, and other values for internal entries.
 /// </param>
-/// <param name="Time">The leader's clock when it accepted the entry, or null if the entry has no timestamp.</param>
-/// <param name="Session">The entry's session, or zero if it has none.</param>
+/// <param name="Time">
+/// The leader's clock time when the entry was accepted, or null if the entry has no timestamp.
+/// </param>
+/// <param name="Session">The entry's session, or zero for an entry without a session.</param>
 /// <param name="Sequence">The sequence number in that session.</param>
 /// <param name="Command">The command for the state machine. Empty for other kinds of entries.</param>
 public sealed record LogLine(

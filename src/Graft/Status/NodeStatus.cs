@@ -14,13 +14,13 @@ public sealed record NodeStatus
     public required ClusterId Cluster { get; init; }
 
     /// <summary>
-    /// Gets the address at which other nodes reach this one: its advertised address, or else its listen address.
+    /// Gets the address at which other nodes reach this one: the advertised address, or else the listen address.
     /// </summary>
     public required NodeAddress Address { get; init; }
 
     /// <summary>
-    /// Gets the exception with which the node failed permanently (<see cref="GraftNode.Failed"/>), or null if it
-    /// hasn't.
+    /// Gets the exception with which the node failed permanently (<see cref="GraftNode.Failed"/>), or null if the node
+    /// has not failed.
     /// </summary>
     public required Exception? Failure { get; init; }
 
@@ -31,8 +31,8 @@ public sealed record NodeStatus
     public bool IsReady => Failure is null && !Groups.IsEmpty && Groups.All(static group => group.IsReady);
 
     /// <summary>
-    /// Returns a human-readable description with one line per group: any problems and what to do about them, most
-    /// urgent first, and who is the leader. The wording may change.
+    /// Returns a human-readable description with one line per group: any problems and their remedies, most urgent
+    /// first, and the current leader. The wording may change.
     /// </summary>
     public string Explain()
     {

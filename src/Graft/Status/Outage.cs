@@ -6,8 +6,8 @@ namespace Graft;
 internal static class Outage
 {
     /// <summary>
-    /// Whether there is no leader and so many voters are unreachable that none can be elected until one of them
-    /// returns.
+    /// Whether the group has no leader, and so many voters are unreachable that no leader can be elected until one of
+    /// them returns.
     /// </summary>
     internal static bool IsCertain(GroupStatus status)
     {

@@ -6,12 +6,12 @@ namespace Graft;
 /// <summary>This node's connectivity to another member.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="Link">
-/// The outgoing connection to the member, with its last error, round-trip time and queue. Null if nothing has been sent
-/// to it yet.
+/// The outgoing connection to the member, including the last error, round-trip time and queue. Null if nothing has been
+/// sent to the member yet.
 /// </param>
 /// <param name="SilentFor">
-/// The time since the last message, for any group, on the member's connection to this node. Null if it has no such
-/// connection.
+/// The time since the last message, for any group, on the member's connection to this node. Null if the member has no
+/// such connection.
 /// </param>
 public sealed record PeerStatus(NodeId Node, LinkStatus? Link, TimeSpan? SilentFor)
 {

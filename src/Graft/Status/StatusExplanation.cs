@@ -3,26 +3,28 @@ using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>Describes a status in text, most urgent first: what the problem is, and what to do.</summary>
+/// <summary>Describes a status in text: each problem and the remedy, most urgent first.</summary>
 internal static class StatusExplanation
 {
     /// <summary>
-    /// An fsync that takes longer than this is the cause of slow writes, on any disk that is suitable for a log.
+    /// An fsync that takes longer than this is reported as a cause of slow writes. Any disk that is suitable for a log
+    /// is faster.
     /// </summary>
     internal static readonly TimeSpan SlowFlush = TimeSpan.FromMilliseconds(100);
 
-    // The normal backlog of a state machine that is fed in batches. With more than this, it is lagging.
+    // The normal backlog of a state machine that is fed in batches. A larger backlog counts as lag.
     internal const ulong ApplyLagMax = 1000;
     private const int LinkQueueMax = 1 << 20;
 
     internal static string Of(NodeId node, Exception failure) =>
-        $"{node} can't go on and answers nobody: {failure.Message} Do what that says, and start the node again.";
+        $"{node} has failed and no longer serves requests: {failure.Message} Fix the cause, and restart the node.";
 
     internal static IEnumerable<string> Of(GroupStatus status)
     {
         if (status.Ended is { } ended)
         {
-            yield return $"{status.Node} takes no part in {status.Group} any more: {ended} It was in {status.Term}; only a restart of the node brings it back.";
+            yield return $"{status.Node} no longer participates in {status.Group}: {ended} The last term was "
+                + $"{status.Term}. The group stays stopped on this node until the node is restarted.";
         }
 
         foreach (string sentence in OfDamage(status).Concat(OfLeadership(status)).Concat(OfLoad(status)))
@@ -31,10 +33,11 @@ internal static class StatusExplanation
         }
     }
 
-    /// <summary>Explains to a waiting caller why there is no leader.</summary>
+    /// <summary>Explains to a waiting caller why the group has no leader.</summary>
     internal static string OfLeaderless(GroupStatus status) => string.Join(" ", OfLeadership(status));
 
-    // If too few voters are reachable, report that first: it is the cause, and the protocol's state is only a symptom.
+    // If too few voters are reachable, report that first: the lost quorum is the cause, and the protocol's state is
+    // only a symptom.
     private static IEnumerable<string> OfLeadership(GroupStatus status)
     {
         string[] protocol = status.Raft is { } raft ? [raft.Explain()] : [];
@@ -47,12 +50,13 @@ internal static class StatusExplanation
     {
         if (status.Disk.Failure is { } failure)
         {
-            yield return $"The log of {status.Node} has failed: {failure} Replace the disk, and start the node again.";
+            yield return $"The log of {status.Node} has failed: {failure} Replace the disk, and restart the node.";
         }
 
         if (status.Halted is { } halted)
         {
-            yield return $"The state machine applies nothing further here; the node still votes. {halted.Message}";
+            yield return "The state machine has stopped applying entries on this node, but the node still votes. "
+                + $"{halted.Message}";
         }
 
         if (
@@ -65,14 +69,16 @@ internal static class StatusExplanation
 
         if (status.Removed is { } removed)
         {
-            yield return $"{status.Node} was removed by the configuration at index {removed}. If it wasn't meant, add it again.";
+            yield return $"{status.Node} was removed by the membership change at index {removed}. "
+                + "If this was a mistake, add the node again.";
         }
 
         if (status.ClockExcess > TimeSpan.Zero)
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"The wall clock of {status.Node} is {status.ClockExcess.TotalSeconds:0} s ahead of those of most voters: it leaves leading to others. Set the clock."
+                $"The wall clock of {status.Node} is {status.ClockExcess.TotalSeconds:0} s ahead of most voters' "
+                    + $"clocks, so this node yields leadership to other nodes. Correct the clock."
             );
         }
 
@@ -80,14 +86,15 @@ internal static class StatusExplanation
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"The time that commands are told is {status.LogTimeExcess.TotalSeconds:0} s ahead of the clocks, because "
-            ) + "the clock of a leader was ahead once. It goes on at half the pace until the clocks have caught up.";
+                $"The timestamps of commands are {status.LogTimeExcess.TotalSeconds:0} s ahead of the nodes' "
+                    + $"clocks, because "
+            ) + "a leader's clock was once ahead. Timestamps advance at half speed until the clocks catch up.";
         }
 
         if (status.Disk.IsFull)
         {
-            yield return $"The disk of {status.Node} is full: commands are refused, and it votes. "
-                + "Reads that need the newest writes may wait. Free space; it goes on by itself.";
+            yield return $"The disk of {status.Node} is full. The node rejects writes but still votes, and reads that "
+                + $"need the latest writes may be delayed. Free some disk space, and the node resumes automatically.";
         }
     }
 
@@ -98,7 +105,8 @@ internal static class StatusExplanation
         && reachable <= voters / 2
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"{reachable} of {voters} voters can be reached from here and reach this node, itself included: too few to elect anybody. Start the others, or mend the network."
+                $"No quorum: only {reachable} of {voters} voters can be reached, and electing a leader requires a "
+                    + $"majority. Start the other nodes, or check the network."
             )
             : null;
 
@@ -113,31 +121,36 @@ internal static class StatusExplanation
 
             if (link.Address is null)
             {
-                yield return $"Nobody has said where {peer.Node} is. Start it: it then says so itself.";
+                yield return $"The address of {peer.Node} is unknown. Start that node so that it "
+                    + "announces its address.";
             }
             else if (!link.IsConnected)
             {
                 yield return link.LastError.Length == 0
-                    ? $"{peer.Node} at {link.Address} isn't connected yet."
-                    : $"{peer.Node} at {link.Address} isn't connected: {link.LastError}";
+                    ? $"{peer.Node} at {link.Address} is not connected yet."
+                    : $"{peer.Node} at {link.Address} is not connected: {link.LastError}";
             }
             else if (link.RoundTrip is { } roundTrip && roundTrip > status.ElectionTimeout / 4)
             {
-                yield return $"A round trip to {peer.Node} takes {Text(roundTrip)}, and the election timeout is {Text(status.ElectionTimeout)}: leaders "
-                    + "will be lost for nothing. Raise the timeout, or mend the network.";
+                yield return $"The round-trip time to {peer.Node} is {Text(roundTrip)}, which is high for an election "
+                    + $"timeout of {Text(status.ElectionTimeout)} and can cause unnecessary elections. "
+                    + "Increase the election timeout, or check the network.";
             }
             else if (link.QueuedBytes > LinkQueueMax)
             {
                 yield return string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{link.QueuedBytes} bytes wait to be sent to {peer.Node}: the network is slower than the writes."
+                    $"{link.QueuedBytes} bytes are waiting to be sent to {peer.Node}: "
+                        + $"the network cannot keep up with the writes."
                 );
             }
 
             if (LacksInboundLink(status, peer))
             {
-                yield return $"{peer.Node} at {link.Address} can be reached from here, and has no connection to {status.Node}, so nothing that it says arrives. "
-                    + "See that it can reach what this node advertises (Advertised, or else Listen).";
+                yield return $"{peer.Node} at {link.Address} is reachable, but has no connection back to "
+                    + $"{status.Node}, "
+                    + $"so no messages arrive from that peer. Check that {peer.Node} can reach this node's "
+                    + "advertised address (Advertised, or else Listen).";
             }
         }
     }
@@ -146,18 +159,21 @@ internal static class StatusExplanation
     {
         if (status.Disk.LastFlush is { } flush && flush > SlowFlush)
         {
-            yield return $"The last flush took {Text(flush)}, and every write waits for one. Look for who else uses the disk, or use a faster one.";
+            yield return $"The last fsync took {Text(flush)}, and every write waits for an fsync. "
+                + "Check for other processes that use the disk, or use a faster disk.";
         }
 
         if (status.IsRestoring)
         {
-            yield return "The state machine is taking its state from a disk or a snapshot; reads wait until it has.";
+            yield return "The state machine is loading its state from disk or from a snapshot. "
+                + "Reads wait until loading completes.";
         }
         else if (status is { ApplyLag: > ApplyLagMax, Halted: null, IsWitness: false })
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{status.ApplyLag} committed entries aren't applied yet: the state machine is slower than the writes."
+                $"{status.ApplyLag} committed entries have not been applied yet: "
+                    + $"the state machine cannot keep up with the writes."
             );
         }
 
@@ -166,7 +182,7 @@ internal static class StatusExplanation
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"Writes that wait for a leader: {pending.WritesHeld}."
+                $"Writes waiting for a leader: {pending.WritesHeld}."
             );
         }
 
@@ -174,7 +190,8 @@ internal static class StatusExplanation
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{pending.QueuedBytes} of {pending.QueuedBytesMax} bytes of commands wait; beyond that they are refused. Write less at a time."
+                $"The write queue holds {pending.QueuedBytes} of at most {pending.QueuedBytesMax} bytes. "
+                    + $"Writes are rejected when the queue is full. Reduce the write concurrency."
             );
         }
     }
@@ -200,8 +217,8 @@ internal static class StatusExplanation
         status.Peers.FirstOrDefault(peer => peer.Node == node) is not { } peer
         || (peer.Link is not { IsConnected: false } && !LacksInboundLink(status, peer));
 
-    // A peer's messages arrive on the connection that it opens. It must respond if either node is the leader or there
-    // is no leader, whereas two followers exchange no messages.
+    // A peer's messages arrive on a connection that the peer opens. That connection is expected if this node is the
+    // leader or the group has no leader, whereas two followers exchange no messages.
     private static bool LacksInboundLink(GroupStatus status, PeerStatus peer) =>
         peer is { Link.IsConnected: true, SilentFor: null } && (status.Role == Role.Leader || status.Leader is null);
 

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Graft;
 
 /// <summary>
-/// A logger that replaces node IDs in messages with the node's name, or else its address. The structured fields keep
+/// A logger that replaces node IDs in messages with the node's name, or else the address. The structured fields keep
 /// the IDs, which are unambiguous.
 /// </summary>
 internal sealed partial class NamingLogger(ILogger logger) : ILogger
@@ -26,29 +26,29 @@ internal sealed partial class NamingLogger(ILogger logger) : ILogger
         Exception? exception,
         Func<TState, Exception?, string> formatter
     ) =>
-        logger.Log(logLevel, eventId, state, exception, (said, thrown) =>
-            Id().Replace(formatter(said, thrown), match => _names.GetValueOrDefault(match.Value, match.Value))
+        logger.Log(logLevel, eventId, state, exception, (logState, logException) =>
+            Id().Replace(formatter(logState, logException), match => _names.GetValueOrDefault(match.Value, match.Value))
         );
 
     /// <summary>Records a node's announced <c>name@host:port</c>.</summary>
     internal void SetName(NodeId node, string announced)
     {
         (string name, string address) = NodeAddress.Divide(announced);
-        string called = name.Length > 0 ? name : address;
+        string displayName = name.Length > 0 ? name : address;
 
-        // A node that lost its disk returns with a new ID. The name now refers to the new node, and the old one is
-        // shown by its ID.
-        foreach ((string other, string its) in _names)
+        // A node that lost its disk returns with a new ID. The name now refers to the new node, and the old node is
+        // shown by ID.
+        foreach ((string other, string otherName) in _names)
         {
-            if (its == called)
+            if (otherName == displayName)
             {
                 _names.TryRemove(other, out _);
             }
         }
 
-        if (called.Length > 0)
+        if (displayName.Length > 0)
         {
-            _names[node.ToString()] = called;
+            _names[node.ToString()] = displayName;
         }
     }
 

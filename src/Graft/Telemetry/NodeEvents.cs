@@ -11,7 +11,7 @@ namespace Graft;
 /// the two in sync.
 /// </summary>
 /// <remarks>
-/// The logger is application code, so it is called in this actor's own turns, in event order. Events that can occur in
+/// The logger is application code, and so is called in this actor's own turns, in event order. Events that can occur in
 /// bursts are rate-limited to one per second, backing off to about one per minute.
 /// </remarks>
 internal sealed partial class NodeEvents : Actor
@@ -37,9 +37,9 @@ internal sealed partial class NodeEvents : Actor
 
     /// <param name="group">The group.</param>
     /// <param name="term">The node's current term.</param>
-    /// <param name="why">The reason, as a clause to embed in the message.</param>
-    internal void LeadsNoMore(GroupId group, Term term, string why) =>
-        Write(logger => Log.LeadsNoMore(logger, _node, group, why, term));
+    /// <param name="reason">The reason, as a clause to embed in the message.</param>
+    internal void LeadsNoMore(GroupId group, Term term, string reason) =>
+        Write(logger => Log.LeadsNoMore(logger, _node, group, reason, term));
 
     internal void Stands(GroupId group, Term term) => Write(logger => Log.Stands(logger, _node, group, term));
 
@@ -64,17 +64,17 @@ internal sealed partial class NodeEvents : Actor
     internal void SnapshotTaken(GroupId group, Snapshot snapshot) =>
         Write(logger => Log.SnapshotTaken(logger, _node, group, snapshot.Last, snapshot.Bytes));
 
-    internal void SnapshotSent(GroupId group, EntryId last, NodeId asker) =>
-        Write(logger => Log.SnapshotSent(logger, _node, group, last, asker));
+    internal void SnapshotSent(GroupId group, EntryId last, NodeId requester) =>
+        Write(logger => Log.SnapshotSent(logger, _node, group, last, requester));
 
     internal void SnapshotInstalled(GroupId group, EntryId last) =>
         Write(logger => Log.SnapshotInstalled(logger, _node, group, last));
 
-    internal void Alarmed(GroupAlarmKind kind, string message, Exception? thrown = null) =>
+    internal void Alarmed(GroupAlarmKind kind, string message, Exception? exception = null) =>
         Write(
             kind == GroupAlarmKind.StatesDiffer
                 ? logger => Log.Differs(logger, message)
-                : logger => Log.Halted(logger, message, thrown)
+                : logger => Log.Halted(logger, message, exception)
         );
 
     internal void DiskFull(GroupId group) => Write(logger => Log.DiskFull(logger, _node, group));
@@ -85,9 +85,7 @@ internal sealed partial class NodeEvents : Actor
     {
         if (flush.Elapsed > StatusExplanation.SlowFlush && RateLimit(1211) is { } omitted)
         {
-            Write(logger =>
-                Log.SlowFlush(logger, _node, flush.Elapsed.TotalMilliseconds, flush.Bytes, Since(omitted, "were slow "))
-            );
+            Write(logger => Log.SlowFlush(logger, _node, flush.Elapsed.TotalMilliseconds, flush.Bytes, Since(omitted)));
         }
     }
 
@@ -95,9 +93,7 @@ internal sealed partial class NodeEvents : Actor
     {
         if (RateLimit(1212) is { } omitted)
         {
-            Write(logger =>
-                Log.SlowApply(logger, _node, group, last, elapsed.TotalMilliseconds, Since(omitted, "were slow "))
-            );
+            Write(logger => Log.SlowApply(logger, _node, group, last, elapsed.TotalMilliseconds, Since(omitted)));
         }
     }
 
@@ -105,7 +101,7 @@ internal sealed partial class NodeEvents : Actor
     {
         if (RateLimit(1213) is { } omitted)
         {
-            Write(logger => Log.Overloaded(logger, _node, group, queued, Since(omitted, "were refused ")));
+            Write(logger => Log.Overloaded(logger, _node, group, queued, Since(omitted)));
         }
     }
 
@@ -113,15 +109,16 @@ internal sealed partial class NodeEvents : Actor
         Write(logger => Log.ClockIsAhead(logger, _node, group, ahead.TotalSeconds));
 
     /// <summary>Logs an exception from an application callback.</summary>
-    internal void CallbackThrew(Exception thrown)
+    internal void CallbackThrew(Exception exception)
     {
         if (RateLimit(1215) is { } omitted)
         {
-            Write(logger => Log.CallbackThrew(logger, _node, thrown, Since(omitted, "")));
+            Write(logger => Log.CallbackThrew(logger, _node, exception, Since(omitted)));
         }
     }
 
-    internal void NotJoined(GroupId group, string why) => Write(logger => Log.NotJoined(logger, _node, group, why));
+    internal void NotJoined(GroupId group, string reason) =>
+        Write(logger => Log.NotJoined(logger, _node, group, reason));
 
     /// <param name="group">The group.</param>
     /// <param name="shortage">The under-replicated entries, or null if the shortage is over.</param>
@@ -132,7 +129,7 @@ internal sealed partial class NodeEvents : Actor
             return;
         }
 
-        string since = Since(omitted, "");
+        string since = Since(omitted);
         Write(
             shortage is { } found
                 ? logger => Log.CopiesMissing(logger, _node, group, found.Explain(), since)
@@ -140,17 +137,17 @@ internal sealed partial class NodeEvents : Actor
         );
     }
 
-    internal void Noted(GroupId group, string what)
+    internal void Noted(GroupId group, string message)
     {
         if (RateLimit(1220) is { } omitted)
         {
-            Write(logger => Log.Noted(logger, _node, group, what, Since(omitted, "")));
+            Write(logger => Log.Noted(logger, _node, group, message, Since(omitted)));
         }
     }
 
     internal void LinkUp(NodeId peer) => Write(logger => Log.LinkUp(logger, _node, peer));
 
-    internal void LinkDown(NodeId peer, string why) => Write(logger => Log.LinkDown(logger, _node, peer, why));
+    internal void LinkDown(NodeId peer, string reason) => Write(logger => Log.LinkDown(logger, _node, peer, reason));
 
     internal void LinkRefused(NodeId peer, HelloRefusal refusal)
     {
@@ -165,21 +162,35 @@ internal sealed partial class NodeEvents : Actor
                     refusal.Said,
                     refusal.Held,
                     refusal.Text,
-                    Since(omitted, "")
+                    Since(omitted)
                 )
             );
         }
     }
 
-    internal void Happened(NetworkEvent what)
+    internal void Happened(NetworkEvent networkEvent)
     {
-        // Rate-limit each kind separately, so that a load balancer's probes can't hide refused connections. Limit per
+        // Rate-limit each kind separately, so that a load balancer's probes can't hide rejected connections. Limit per
         // peer only for failed links, whose peers we chose; in other events an unauthenticated client can claim any
         // node ID.
-        if (RateLimit(1304, what.Kind, what.Kind == NetworkEventKind.LinkFailed ? what.Node : null) is { } omitted)
+        if (
+            RateLimit(
+                1304,
+                networkEvent.Kind,
+                networkEvent.Kind == NetworkEventKind.LinkFailed ? networkEvent.Node : null
+            ) is
+            { } omitted
+        )
         {
             Write(logger =>
-                Log.Network(logger, _node, what.Kind, what.Remote, $"{what.Text.TrimEnd('.')}.", Since(omitted, ""))
+                Log.Network(
+                    logger,
+                    _node,
+                    networkEvent.Kind,
+                    networkEvent.Remote,
+                    $"{networkEvent.Text.TrimEnd('.')}.",
+                    Since(omitted)
+                )
             );
         }
     }
@@ -208,10 +219,10 @@ internal sealed partial class NodeEvents : Actor
 
     // Returns the number of events suppressed since the last one that was logged, or null if this one is suppressed
     // too.
-    private long? RateLimit(int line, NetworkEventKind? kind = null, NodeId? peer = null)
+    private long? RateLimit(int eventId, NetworkEventKind? kind = null, NodeId? peer = null)
     {
         Instant now = _clock.Now;
-        (int, NetworkEventKind?, NodeId?) id = (line, kind, peer);
+        (int, NetworkEventKind?, NodeId?) id = (eventId, kind, peer);
         lock (_gate)
         {
             if (!_storms.TryGetValue(id, out Storm storm))
@@ -225,9 +236,9 @@ internal sealed partial class NodeEvents : Actor
             }
 
             // A burst is over once there were no events for twice the last suppression interval.
-            bool goesOn = now < storm.Until + (storm.Quiet * 2);
+            bool continues = now < storm.Until + (storm.Quiet * 2);
             TimeSpan quiet =
-                !goesOn ? QuietMin
+                !continues ? QuietMin
                 : storm.Quiet * 2 < QuietMax ? storm.Quiet * 2
                 : QuietMax;
             _storms[id] = new Storm(now + quiet, quiet, 0);
@@ -235,8 +246,8 @@ internal sealed partial class NodeEvents : Actor
         }
     }
 
-    private static string Since(long omitted, string what) =>
-        omitted == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" {omitted} more {what}since the last line.");
+    private static string Since(long omitted) =>
+        omitted == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" Similar messages suppressed: {omitted}.");
 
     private void Write(Action<ILogger> line)
     {
@@ -264,23 +275,27 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(1201, LogLevel.Information, "{Node} leads {Group} in {Term}.")]
         internal static partial void Leads(ILogger logger, NodeId node, GroupId group, Term term);
 
-        [LoggerMessage(1202, LogLevel.Information, "{Node} leads {Group} no more: {Why}. It is in {Term} now.")]
+        [LoggerMessage(
+            1202,
+            LogLevel.Information,
+            "{Node} stepped down as the leader of {Group}: {Why}. The current term is {Term}."
+        )]
         internal static partial void LeadsNoMore(ILogger logger, NodeId node, GroupId group, string why, Term term);
 
-        [LoggerMessage(1203, LogLevel.Information, "{Node} follows {Leader} in {Group}, {Term}.")]
+        [LoggerMessage(1203, LogLevel.Information, "{Node} follows {Leader}, the leader of {Group} in term {Term}.")]
         internal static partial void Follows(ILogger logger, NodeId node, NodeId leader, GroupId group, Term term);
 
         [LoggerMessage(
             1204,
             LogLevel.Information,
-            "{Node} hasn't heard the leader of {Group} for {Silence} ms. The nodes elect another one, in {Term}."
+            "{Node} has not heard from the leader of {Group} for {Silence} ms. Waiting for an election in term {Term}."
         )]
         internal static partial void Leaderless(ILogger logger, NodeId node, GroupId group, Term term, long silence);
 
         [LoggerMessage(
             1205,
             LogLevel.Information,
-            "{Node}: the members of {Group} are {Members}, by the configuration at index {Index}."
+            "{Node}: the members of {Group} are now {Members} (membership change at index {Index})."
         )]
         internal static partial void Members(
             ILogger logger,
@@ -293,7 +308,7 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(
             1206,
             LogLevel.Information,
-            "{Node} has taken a snapshot of {Group} up to {Last}, {Bytes} bytes."
+            "{Node} created a snapshot of {Group} up to entry {Last} ({Bytes} bytes)."
         )]
         internal static partial void SnapshotTaken(
             ILogger logger,
@@ -303,7 +318,11 @@ internal sealed partial class NodeEvents : Actor
             long bytes
         );
 
-        [LoggerMessage(1207, LogLevel.Information, "{Node} sends its snapshot of {Group} up to {Last} to {Asker}.")]
+        [LoggerMessage(
+            1207,
+            LogLevel.Information,
+            "{Node} is sending a snapshot of {Group} up to entry {Last} to {Asker}."
+        )]
         internal static partial void SnapshotSent(
             ILogger logger,
             NodeId node,
@@ -312,24 +331,29 @@ internal sealed partial class NodeEvents : Actor
             NodeId asker
         );
 
-        [LoggerMessage(
-            1208,
-            LogLevel.Information,
-            "{Node} has taken its state of {Group} from a snapshot up to {Last}."
-        )]
+        [LoggerMessage(1208, LogLevel.Information, "{Node} installed a snapshot of {Group} up to entry {Last}.")]
         internal static partial void SnapshotInstalled(ILogger logger, NodeId node, GroupId group, EntryId last);
 
         [LoggerMessage(
             1209,
             LogLevel.Error,
-            "{Node}: the disk is full. Commands to {Group} are refused, and reads that need the newest writes may wait."
+            "{Node}: the disk is full. Writes to {Group} are rejected, and reads that need the latest writes may be "
+                + "delayed. Free some disk space."
         )]
         internal static partial void DiskFull(ILogger logger, NodeId node, GroupId group);
 
-        [LoggerMessage(1210, LogLevel.Information, "{Node}: the disk has space again, and {Group} takes commands.")]
+        [LoggerMessage(
+            1210,
+            LogLevel.Information,
+            "{Node}: disk space is available again, and {Group} accepts writes."
+        )]
         internal static partial void DiskHealed(ILogger logger, NodeId node, GroupId group);
 
-        [LoggerMessage(1211, LogLevel.Warning, "{Node}: a flush of {Bytes} bytes took {Milliseconds:0} ms.{Since}")]
+        [LoggerMessage(
+            1211,
+            LogLevel.Warning,
+            "{Node}: slow fsync: writing {Bytes} bytes to the log took {Milliseconds:0} ms.{Since}"
+        )]
         internal static partial void SlowFlush(
             ILogger logger,
             NodeId node,
@@ -341,7 +365,7 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(
             1212,
             LogLevel.Warning,
-            "{Node}: the state machine of {Group} took {Milliseconds:0} ms for a batch up to {Last}.{Since}"
+            "{Node}: the state machine of {Group} took {Milliseconds:0} ms to apply a batch up to index {Last}.{Since}"
         )]
         internal static partial void SlowApply(
             ILogger logger,
@@ -352,24 +376,29 @@ internal sealed partial class NodeEvents : Actor
             string since
         );
 
-        [LoggerMessage(1213, LogLevel.Warning, "{Node} refuses writes to {Group}: {Queued} bytes wait already.{Since}")]
+        [LoggerMessage(
+            1213,
+            LogLevel.Warning,
+            "{Node} is overloaded and is rejecting writes to {Group}: {Queued} bytes are already queued.{Since}"
+        )]
         internal static partial void Overloaded(ILogger logger, NodeId node, GroupId group, long queued, string since);
 
         [LoggerMessage(
             1214,
             LogLevel.Error,
-            "{Node}: its wall clock is {Seconds} s ahead of those of most voters of {Group}. It leaves leading to others; set the clock."
+            "{Node}: the wall clock is {Seconds} s ahead of the clocks of most voters of {Group}, so this node "
+                + "yields leadership to other nodes. Correct the clock."
         )]
         internal static partial void ClockIsAhead(ILogger logger, NodeId node, GroupId group, double seconds);
 
         [LoggerMessage(
             1215,
             LogLevel.Error,
-            "{Node}: code of the application threw when it was told that leadership has changed, or of an alarm.{Since}"
+            "{Node}: an application callback for a leadership change or an alert threw an exception.{Since}"
         )]
         internal static partial void CallbackThrew(ILogger logger, NodeId node, Exception thrown, string since);
 
-        [LoggerMessage(1216, LogLevel.Warning, "{Node} hasn't joined {Group} yet, and tries on. {Reason}")]
+        [LoggerMessage(1216, LogLevel.Warning, "{Node} has not joined {Group} yet and will keep retrying. {Reason}")]
         internal static partial void NotJoined(ILogger logger, NodeId node, GroupId group, string reason);
 
         [LoggerMessage(1217, LogLevel.Warning, "{Node}, {Group}: {What}{Since}")]
@@ -384,14 +413,14 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(
             1218,
             LogLevel.Information,
-            "{Node}: as many voters as should have all confirmed writes of {Group} in full again.{Since}"
+            "{Node}: enough voters have full copies of all committed writes of {Group} again.{Since}"
         )]
         internal static partial void CopiesComplete(ILogger logger, NodeId node, GroupId group, string since);
 
         [LoggerMessage(
             1219,
             LogLevel.Information,
-            "{Node} was to hand {Group} over to {Target}, and that has ended: {Outcome}."
+            "{Node}: the leadership transfer of {Group} to {Target} finished with the result {Outcome}."
         )]
         internal static partial void Transferred(
             ILogger logger,
@@ -401,7 +430,7 @@ internal sealed partial class NodeEvents : Actor
             TransferOutcome outcome
         );
 
-        [LoggerMessage(1221, LogLevel.Information, "{Node} stands for election in {Group}, {Term}.")]
+        [LoggerMessage(1221, LogLevel.Information, "{Node} became a candidate for {Group} in term {Term}.")]
         internal static partial void Stands(ILogger logger, NodeId node, GroupId group, Term term);
 
         [LoggerMessage(1220, LogLevel.Warning, "{Node}, {Group}: {What}{Since}")]
@@ -410,13 +439,14 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(1301, LogLevel.Information, "{Node} is connected to {Peer}.")]
         internal static partial void LinkUp(ILogger logger, NodeId node, NodeId peer);
 
-        [LoggerMessage(1302, LogLevel.Warning, "{Node} has lost its connection to {Peer}: {Reason}")]
+        [LoggerMessage(1302, LogLevel.Warning, "{Node} lost the connection to {Peer}: {Reason}")]
         internal static partial void LinkDown(ILogger logger, NodeId node, NodeId peer, string reason);
 
         [LoggerMessage(
             1303,
             LogLevel.Warning,
-            "{Peer} refuses the connection of {Node} ({Code}: we said {Said}, it has {Held}). {Reason}{Since}"
+            "{Peer} rejected the connection from {Node} ({Code}: local value {Said}, remote value {Held}). "
+                + "{Reason}{Since}"
         )]
         internal static partial void LinkRefused(
             ILogger logger,

@@ -9,7 +9,7 @@ namespace Graft;
 /// A node's metrics. docs/reference/metrics.md lists every instrument, and a test keeps the two in sync.
 /// </summary>
 /// <remarks>
-/// Each node has one meter, tagged with its ID. Nothing is measured without a listener: clocks are read only for
+/// Each node has one meter, tagged with the node ID. Nothing is measured without a listener: clocks are read only for
 /// enabled instruments. Listener callbacks run inline, including in a group's turn, and must return quickly.
 /// </remarks>
 internal sealed class NodeMeters : IDisposable
@@ -69,71 +69,77 @@ internal sealed class NodeMeters : IDisposable
         _meter = factory?.Create(options) ?? new Meter(options);
         WriteDuration = Durations(
             "graft.write.duration",
-            "Time from a write's call to its outcome, on the node that the caller asked."
+            "Write latency from the call to the outcome, on the node that received the request."
         );
         QueueDuration = Durations(
             "graft.write.queue.duration",
-            "Time from a write's call until it has its place in the log, on the leader."
+            "Time that a write waits on the leader before being appended to the log."
         );
         CommitDuration = Durations(
             "graft.write.commit.duration",
-            "Time from a write's place in the log until a majority has it on disk, on the leader."
+            "Time from appending a write to the log until a quorum has persisted it, on the leader."
         );
         Overloads = _meter.CreateCounter<long>(
             "graft.write.overloads",
             "{write}",
-            "Writes that were refused because too many bytes were waiting."
+            "Number of writes rejected because the write queue was full."
         );
-        ReadDuration = Durations("graft.read.duration", "Time from a read's call to its answer or refusal.");
+        ReadDuration = Durations("graft.read.duration", "Read latency from the call to the result or error.");
         ApplyDuration = Durations(
             "graft.apply.duration",
-            "Time that the state machine needs for one batch of entries."
+            "Time that the state machine takes to apply one batch of entries."
         );
         ApplyEntries = _meter.CreateHistogram(
             "graft.apply.entries",
             "{entry}",
-            "Entries in one batch for the state machine.",
+            "Number of entries in one batch applied to the state machine.",
             tags: null,
             Count
         );
         FlushDuration = Durations(
             "graft.log.flush.duration",
-            "Time to write one part of the log to disk, with the flush."
+            "Time to write one batch to the log, including the fsync."
         );
-        FlushBytes = _meter.CreateHistogram("graft.log.flush.size", "By", "Bytes in one flush.", tags: null, Size);
+        FlushBytes = _meter.CreateHistogram(
+            "graft.log.flush.size",
+            "By",
+            "Bytes written to the log per fsync.",
+            tags: null,
+            Size
+        );
         FlushWrites = _meter.CreateHistogram(
             "graft.log.flush.writes",
             "{write}",
-            "Requests to write that one flush has done together.",
+            "Number of log write requests combined into one fsync.",
             tags: null,
             Count
         );
         FlushEntries = _meter.CreateHistogram(
             "graft.log.flush.entries",
             "{entry}",
-            "Log entries in one flush.",
+            "Number of log entries per fsync.",
             tags: null,
             Count
         );
         Elections = _meter.CreateCounter<long>(
             "graft.elections",
             "{election}",
-            "Elections in which this node was a candidate."
+            "Number of elections in which this node was a candidate."
         );
         LeaderChanges = _meter.CreateCounter<long>(
             "graft.leader.changes",
             "{change}",
-            "New leaders that this node has seen, itself included."
+            "Number of leader changes seen by this node, including when it became the leader."
         );
         SnapshotsTaken = _meter.CreateCounter<long>(
             "graft.snapshots.taken",
             "{snapshot}",
-            "Snapshots that this node has made of its own state."
+            "Number of snapshots created by this node."
         );
         SnapshotsInstalled = _meter.CreateCounter<long>(
             "graft.snapshots.installed",
             "{snapshot}",
-            "Snapshots of other nodes that this node has loaded."
+            "Number of snapshots that this node has installed from other nodes."
         );
     }
 

@@ -10,9 +10,9 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// An unreadable command without the marker is skipped by all nodes, because any writer can send invalid bytes. A
-/// command with the marker was read in full by the application that proposed it. A node that cannot read it in full
-/// therefore runs a different version, and must wait for its update rather than execute part of the command. The marker
-/// is whitespace, which every JSON parser ignores.
+/// command with the marker was read in full by the proposing application. A node that cannot read such a command in
+/// full therefore runs a different version, and must wait for an update rather than execute part of the command. The
+/// marker is whitespace, which every JSON parser ignores.
 /// </remarks>
 internal sealed class CommandCodec<TCommand>
 {
@@ -33,14 +33,14 @@ internal sealed class CommandCodec<TCommand>
 
     /// <summary>
     /// Called once for the first unmarked command that cannot be read in full. Such a command doesn't halt the node,
-    /// because version 0.1.0 wrote them and executed whatever it could read of them.
+    /// because version 0.1.0 wrote unmarked commands and executed their readable part.
     /// </summary>
     internal Action<string>? Partial { private get; init; }
 
     private static ReadOnlySpan<byte> Mark => "\t\n"u8;
 
-    // A discriminator is the first property. A type without derived types treats it as an unknown member and ignores
-    // it.
+    // A discriminator is the first property. A type without derived types ignores the discriminator as an unknown
+    // member.
     private static ReadOnlySpan<byte> Discriminated => "{\"$type\":"u8;
 
     /// <summary>Serializes a command.</summary>
@@ -49,16 +49,16 @@ internal sealed class CommandCodec<TCommand>
     {
         if (command is null)
         {
-            throw new CommandRefusedException("A command that is null says nothing, so it isn't proposed.");
+            throw new CommandRefusedException("The command must not be null.");
         }
 
         try
         {
-            return AppendMark(_json.Write(command, "isn't proposed, since state machines would get something else"));
+            return AppendMark(_json.Write(command, "was not proposed, because it would not survive a JSON round trip"));
         }
-        catch (JsonException refused)
+        catch (JsonException exception)
         {
-            throw new CommandRefusedException(refused.Message, refused.InnerException);
+            throw new CommandRefusedException(exception.Message, exception.InnerException);
         }
     }
 
@@ -69,14 +69,16 @@ internal sealed class CommandCodec<TCommand>
     /// </exception>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command)
     {
-        string? why = TryReadWhole(command.Span, out TCommand? read, out string? unread)
+        string? reason = TryReadWhole(command.Span, out TCommand? read, out string? error)
             ? _json.FindLoss(read, read)
-            : unread ?? "Its type is unknown.";
-        return why is null
+            : error ?? "The command type is unknown.";
+        return reason is null
             ? AppendMark(command.Span)
             : throw new RejectedException(
                 RejectReason.Malformed,
-                $"The state machine of the node that leads can't read this as a {typeof(TCommand).Name}, so it isn't proposed. {why} If a newer program has sent it, update the node that leads first."
+                $"The command was rejected, because the leader's state machine cannot deserialize it as "
+                    + $"{typeof(TCommand).Name}. {reason} If a newer version of the application sent the command, "
+                    + $"update the leader first."
             );
     }
 
@@ -93,23 +95,24 @@ internal sealed class CommandCodec<TCommand>
             return TryRead(bytes, _declared, out command, out _);
         }
 
-        if (TryReadWhole(bytes, out command, out string? why))
+        if (TryReadWhole(bytes, out command, out string? reason))
         {
             return true;
         }
 
         if (isMarked)
         {
-            throw new UnknownCommandException(typeof(TCommand), why);
+            throw new UnknownCommandException(typeof(TCommand), reason);
         }
 
         bool isRead = TryRead(bytes, _declared, out command, out _);
         _hasReportedPartial = true;
         Partial?.Invoke(
-            $"The log has a command that can't be read as a whole {typeof(TCommand).Name}. It is "
-                + $"{(isRead ? "carried out as far as it can be read" : "passed over")}, and so are others like it, because "
-                + $"version 0.1.0 may have written them. {why} If {typeof(TCommand).Name} was changed since, stop the nodes "
-                + "and have it read its old commands too: 'graft help library'."
+            $"The log contains a command that cannot be fully deserialized as {typeof(TCommand).Name}. The command is "
+                + $"{(isRead ? "applied with the members that could be read" : "skipped")}, as are similar "
+                + "commands, because "
+                + $"version 0.1.0 may have written them. {reason} If {typeof(TCommand).Name} has changed since "
+                + "then, stop the nodes and make the type compatible with the old commands. See 'graft help library'."
         );
         return isRead;
     }
@@ -117,8 +120,11 @@ internal sealed class CommandCodec<TCommand>
     private static byte[] AppendMark(ReadOnlySpan<byte> command) =>
         command.EndsWith(Mark) ? command.ToArray() : [.. command, .. Mark];
 
-    private bool TryReadWhole(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out TCommand? command, out string? why) =>
-        TryRead(bytes, _whole, out command, out why) && !IsOfUnknownType(bytes);
+    private bool TryReadWhole(
+        ReadOnlySpan<byte> bytes,
+        [NotNullWhen(true)] out TCommand? command,
+        out string? reason
+    ) => TryRead(bytes, _whole, out command, out reason) && !IsOfUnknownType(bytes);
 
     // An unknown discriminator matters even if the type is configured to ignore unknown members.
     private bool IsOfUnknownType(ReadOnlySpan<byte> bytes) =>
@@ -130,17 +136,17 @@ internal sealed class CommandCodec<TCommand>
         ReadOnlySpan<byte> bytes,
         JsonTypeInfo<TCommand> type,
         [NotNullWhen(true)] out TCommand? command,
-        out string? why
+        out string? reason
     )
     {
         try
         {
-            why = null;
+            reason = null;
             command = JsonSerializer.Deserialize(bytes, type);
             return command is not null;
         }
-        catch (Exception none)
-            when (none
+        catch (Exception exception)
+            when (exception
                     is JsonException
                         or NotSupportedException
                         or FormatException
@@ -148,7 +154,7 @@ internal sealed class CommandCodec<TCommand>
                         or ArgumentException
             )
         {
-            (command, why) = (default, none.Message);
+            (command, reason) = (default, exception.Message);
             return false;
         }
     }

@@ -7,7 +7,7 @@ namespace Graft;
 /// proposed and has no effect.
 /// </summary>
 /// <remarks>
-/// The message names the member and says what to do. A common cause is a command built from an incomplete request.
+/// The message names the member and the fix. A common cause is a command built from an incomplete request.
 /// </remarks>
 public sealed class CommandRefusedException : JsonException
 {

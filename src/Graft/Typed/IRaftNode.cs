@@ -5,9 +5,9 @@ namespace Graft;
 
 /// <summary>The interface through which endpoints and services use a replicated state machine.</summary>
 /// <remarks>
-/// <c>AddGraft</c> registers it together with <see cref="RaftNode{TMachine, TCommand, TResult}"/>, which also exposes
-/// the node and its group. In tests, replace it with an <see cref="InMemoryRaftNode{TMachine, TCommand, TResult}"/>.
-/// Thread-safe.
+/// <c>AddGraft</c> registers this interface together with <see cref="RaftNode{TMachine, TCommand, TResult}"/>, which
+/// also exposes the node and the group. In tests, substitute an
+/// <see cref="InMemoryRaftNode{TMachine, TCommand, TResult}"/>. Thread-safe.
 /// </remarks>
 /// <typeparam name="TMachine">The state machine type.</typeparam>
 /// <typeparam name="TCommand">The type of the replicated commands.</typeparam>
@@ -16,21 +16,21 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     where TMachine : class, IStateMachine<TCommand, TResult>
 {
     /// <summary>
-    /// Gets a token that is canceled as soon as this node stops being the leader. It is already canceled if the node is
-    /// not the leader.
+    /// Gets a token that is canceled as soon as this node stops being the leader. The token is already canceled if the
+    /// node is not the leader.
     /// </summary>
     /// <inheritdoc cref="GraftGroup.Leadership" path="/remarks"/>
     CancellationToken Leadership { get; }
 
     /// <summary>Replicates a command and returns the state machine's result.</summary>
-    /// <param name="command">The command. It is serialized as JSON before the method returns.</param>
+    /// <param name="command">The command, which is serialized as JSON before the method returns.</param>
     /// <param name="cancellation">Cancels the wait, but not the command, whose outcome is then unknown.</param>
     /// <exception cref="RejectedException">
     /// The command had no effect and never will. An <see cref="OverloadedException"/> indicates when to retry.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">
     /// The command may or may not take effect, for example because the leader was lost. Use <see cref="ResolveAsync"/>
-    /// to find out, and resend the command only if it is idempotent.
+    /// to find out, and resend only idempotent commands.
     /// </exception>
     /// <exception cref="OperationCanceledException">
     /// The wait was canceled. The command's outcome is unknown.
@@ -38,14 +38,14 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     /// <exception cref="JsonException">
     /// Either the command would not survive a round trip through JSON (a derived type without <c>[JsonDerivedType]</c>,
     /// a member that cannot be set, or a required member that is null) and had no effect; this is a
-    /// <see cref="CommandRefusedException"/>, whose message says what to do. Or the command was committed, but its
+    /// <see cref="CommandRefusedException"/>, whose message explains the fix. Or the command was committed, but the
     /// result cannot be read as <typeparamref name="TResult"/>.
     /// </exception>
     ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Replicates a command like <see cref="ProposeAsync"/>, and also returns its log index. Pass that index to
-    /// <see cref="ReadConsistency.AtLeast(LogIndex)"/> to read the command's effect on any node, without contacting
+    /// Replicates a command like <see cref="ProposeAsync"/>, and also returns the command's log index. Pass that index
+    /// to <see cref="ReadConsistency.AtLeast(LogIndex)"/> to read the command's effect on any node, without contacting
     /// the leader.
     /// </summary>
     /// <param name="command">The command.</param>
@@ -60,11 +60,11 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     /// <param name="timeout">The timeout, or zero for the default.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>
-    /// The command's log index, if it took effect. The state machine's result is not available, so read the state
+    /// The log index, if the command was applied. The state machine's result is not available, so read the state
     /// instead.
     /// </returns>
     /// <exception cref="RejectedException">
-    /// The command had no effect and never will, so it can be sent again.
+    /// The command was not applied and never will be, so resending is safe.
     /// </exception>
     /// <exception cref="SessionExpiredException">
     /// The command's session has expired, so the outcome can never be determined.
@@ -79,18 +79,18 @@ public interface IRaftNode<TMachine, TCommand, TResult>
         CancellationToken cancellation = default
     );
 
-    /// <summary>Reads from this node's state machine once its state meets the requested consistency.</summary>
+    /// <summary>Reads from this node's state machine once the state meets the requested consistency.</summary>
     /// <param name="read">
-    /// A function that is called while no command is being applied. It must not modify the state, must return quickly,
-    /// and must return a copy rather than a reference into the state.
+    /// A function that is called while no command is being applied. The function must not modify the state, must return
+    /// quickly, and must return a copy rather than a reference into the state.
     /// </param>
     /// <param name="consistency">The read consistency. Linearizable by default.</param>
     /// <param name="cancellation">Cancels the read.</param>
     /// <typeparam name="T">The type of the value to read.</typeparam>
     /// <returns>The value returned by <paramref name="read"/>.</returns>
     /// <exception cref="ReadFailedException">
-    /// The consistency could not be reached in time (there is no quorum, or this node lags too far), the state
-    /// machine has halted, or this node has stopped, was removed or is a witness.
+    /// The consistency could not be reached in time (the quorum is lost, or this node lags too far), the state machine
+    /// has halted, or this node has stopped, was removed or is a witness.
     /// </exception>
     /// <exception cref="QueryFailedException">
     /// <paramref name="read"/> threw an exception. The state machine keeps running.

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Graft;
 
 /// <summary>
-/// What programs outside of the cluster may ask a typed state machine. Implement
-/// <see cref="IRemoteQueries{TQuery, TAnswer}"/>, which takes objects, or this interface to use another format.
+/// Lets clients outside the cluster query a typed state machine. Implement
+/// <see cref="IRemoteQueries{TQuery, TAnswer}"/> for typed queries, or this interface to use a format other than JSON.
 /// </summary>
 public interface IRemoteQueries
 {
@@ -15,16 +15,16 @@ public interface IRemoteQueries
 }
 
 /// <summary>
-/// What programs outside of the cluster may ask a typed state machine. Questions and answers travel as JSON
+/// Lets clients outside the cluster query a typed state machine. Queries and results are serialized as JSON
 /// (<see cref="JsonSerializerOptions.Web"/>).
 /// </summary>
 /// <remarks>
-/// The programs call <c>GraftClient.AskAsync</c>. For questions of several kinds derive records from one, and name them
-/// with <c>[JsonDerivedType]</c>. In a trimmed or Native AOT program, add both types to the
-/// <c>JsonSerializerContext</c> that contains the command type.
+/// Clients call <c>GraftClient.AskAsync</c>. To support several kinds of queries, derive them from one base record and
+/// register them with <c>[JsonDerivedType]</c>. In a trimmed or Native AOT application, add the query and result types
+/// to the <c>JsonSerializerContext</c> that contains the command type.
 /// </remarks>
-/// <typeparam name="TQuery">What is asked.</typeparam>
-/// <typeparam name="TAnswer">What is answered.</typeparam>
+/// <typeparam name="TQuery">The type of the queries.</typeparam>
+/// <typeparam name="TAnswer">The type of the queries' results.</typeparam>
 public interface IRemoteQueries<TQuery, TAnswer> : IRemoteQueries
 {
     /// <summary>Runs a query against the current state. Must not modify the state.</summary>
@@ -37,7 +37,7 @@ public interface IRemoteQueries<TQuery, TAnswer> : IRemoteQueries
         JsonSerializer.SerializeToUtf8Bytes(
             Answer(
                 JsonSerializer.Deserialize(query.Span, RemoteQueryJson.GetTypeInfo<TQuery>(this))
-                    ?? throw new JsonException($"The question is null, and not a {typeof(TQuery).Name}.")
+                    ?? throw new JsonException($"The query must be a {typeof(TQuery).Name}, but was null.")
             ),
             RemoteQueryJson.GetTypeInfo<TAnswer>(this)
         );

@@ -3,9 +3,9 @@ namespace Graft;
 /// <summary>An in-memory state machine that applies typed commands one at a time.</summary>
 /// <remarks>
 /// The state machine must be deterministic: the same commands in the same order must produce the same state and results
-/// on every node. It must therefore not use the system clock or local randomness; <see cref="AppliedAt"/> supplies a
-/// timestamp and a seed. <see cref="Apply"/> must not throw: if a command cannot be executed, return a result that says
-/// so. The command is already in the log, so an exception halts the group on every node that applies it
+/// on every node. Never use the system clock or local randomness; <see cref="AppliedAt"/> supplies a timestamp and a
+/// seed. <see cref="Apply"/> must not throw: if a command cannot be executed, return an error result. The command is
+/// already in the log, so an exception halts the group on every node that applies the command
 /// (<see cref="ApplyHaltedException"/>), and again after each restart, until the application is fixed or
 /// <see cref="GraftGroup.SkipAsync"/> makes all nodes skip the command. Calls to the state machine never overlap.
 /// </remarks>
@@ -18,7 +18,7 @@ public interface IStateMachine<TCommand, TResult>
     /// </summary>
     /// <param name="command">
     /// The command, never null. Bytes that are not a valid command never reach this method. A command that only another
-    /// version of the application can read in full halts this node until it is updated.
+    /// version of the application can read in full halts this node until the application is updated.
     /// </param>
     /// <param name="at">
     /// The command's log position, timestamp and random seed. Use these instead of <c>DateTime.Now</c> and an unseeded
@@ -32,7 +32,7 @@ public interface IStateMachine<TCommand, TResult>
 
     /// <summary>
     /// Writes the entire state in a form that <see cref="Load"/> can read. Commands wait meanwhile. The output is
-    /// buffered in memory first, so it must fit there and must not exceed 2 GiB.
+    /// buffered first, and so must fit in memory and must not exceed 2 GiB.
     /// </summary>
     /// <remarks>
     /// Also called at each start, either before the first command or to compare with the loaded state.
@@ -48,7 +48,7 @@ public interface IStateMachine<TCommand, TResult>
     /// <see cref="Apply"/> has thrown.
     /// </summary>
     /// <param name="snapshot">
-    /// A stream that contains exactly what <see cref="Save"/> wrote. It is verified as it is read.
+    /// A stream that contains exactly the output of <see cref="Save"/>. The bytes are verified as they are read.
     /// </param>
     void Load(Stream snapshot);
 }

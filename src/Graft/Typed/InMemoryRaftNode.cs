@@ -6,11 +6,11 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// An in-memory test double for endpoints and services. It runs a state machine without a cluster, disk or network.
+/// An in-memory test double for endpoints and services, which runs a state machine without a cluster, disk or network.
 /// </summary>
 /// <remarks>
 /// Commands and results pass through JSON as they do in a cluster, so a command that would not survive the round trip
-/// is refused here too. Every command takes effect immediately. The node acts as the leader unless configured
+/// is rejected here too. Every command takes effect immediately. The node acts as the leader unless configured
 /// otherwise. Thread-safe.
 /// </remarks>
 /// <typeparam name="TMachine">The state machine type.</typeparam>
@@ -30,8 +30,8 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     /// Creates a node for a state machine, with the JSON settings that <c>AddGraft</c> uses by default.
     /// </summary>
     /// <param name="machine">The state machine.</param>
-    [RequiresUnreferencedCode("JSON by reflection. Where code is trimmed, pass the JsonTypeInfo of both types.")]
-    [RequiresDynamicCode("JSON by reflection. Where code is compiled ahead, pass the JsonTypeInfo of both types.")]
+    [RequiresUnreferencedCode("Uses reflection-based JSON. In a trimmed application, use the JsonTypeInfo overload.")]
+    [RequiresDynamicCode("Uses reflection-based JSON. In a Native AOT application, use the JsonTypeInfo overload.")]
     public InMemoryRaftNode(TMachine machine)
         : this(
             machine,
@@ -54,8 +54,7 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     }
 
     /// <summary>
-    /// Gets or sets the leadership token. The node acts as the leader unless you set a token that is canceled, or
-    /// cancel it later.
+    /// Gets or sets the leadership token. The node acts as the leader as long as the token is not canceled.
     /// </summary>
     public CancellationToken Leadership { get; set; }
 
@@ -63,8 +62,8 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Gets or sets an exception with which every call fails, for testing error handling. While it is set, commands
-    /// have no effect.
+    /// Gets or sets an exception with which every call fails, for testing error handling. While this property is set,
+    /// commands have no effect.
     /// </summary>
     public GraftException? Failure { get; set; }
 
@@ -84,8 +83,8 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
             DateTimeOffset now = Time.GetUtcNow();
             _last = now > _last ? now : _last;
             var at = new AppliedAt(new LogIndex(++_index), _last, Seed: _index);
-            byte[] answer = JsonSerializer.SerializeToUtf8Bytes(_machine.Apply(read, at), _results);
-            return new(new WriteResult<TResult>(at.Index, JsonSerializer.Deserialize(answer, _results)!));
+            byte[] result = JsonSerializer.SerializeToUtf8Bytes(_machine.Apply(read, at), _results);
+            return new(new WriteResult<TResult>(at.Index, JsonSerializer.Deserialize(result, _results)!));
         }
     }
 
@@ -99,7 +98,7 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
         ThrowFailure();
         return write.Entry.Index > LogIndex.Zero && write.Entry.Index.Value <= _index
             ? new(write.Entry.Index)
-            : throw new RejectedException(RejectReason.Superseded, $"{write} had no effect, and never will.");
+            : throw new RejectedException(RejectReason.Superseded, $"{write} was not applied and never will be.");
     }
 
     /// <inheritdoc/>

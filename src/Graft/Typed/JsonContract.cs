@@ -55,17 +55,17 @@ internal sealed class JsonContract
     }
 
     /// <param name="info">
-    /// The type's JSON metadata. It must have been used already, because some of it is only initialized then.
+    /// The type's JSON metadata, which must have been used already, because parts are initialized on first use.
     /// </param>
     /// <param name="known">The contracts that exist or are being built.</param>
     internal static JsonContract Of(JsonTypeInfo info, Dictionary<Type, JsonContract> known)
     {
-        if (known.TryGetValue(info.Type, out JsonContract? there))
+        if (known.TryGetValue(info.Type, out JsonContract? existing))
         {
-            return there;
+            return existing;
         }
 
-        // Assume loss until the analysis is complete, because a recursive type looks up its own contract.
+        // Assume loss until the analysis is complete, because a recursive type looks up the contract being built.
         var contract = new JsonContract(info) { MayLose = true };
         known.Add(info.Type, contract);
         switch (info.Kind)
@@ -75,9 +75,9 @@ internal sealed class JsonContract
                 contract.MayLose = contract.Members.Count > 0 || !info.Type.IsSealed;
                 break;
             case JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary when info.ElementType is { } element:
-                JsonContract of = Of(info.Options.GetTypeInfo(element), known);
-                contract.Element = of.MayLose ? of : null;
-                contract.MayLose = of.MayLose;
+                JsonContract elementContract = Of(info.Options.GetTypeInfo(element), known);
+                contract.Element = elementContract.MayLose ? elementContract : null;
+                contract.MayLose = elementContract.MayLose;
                 break;
             default:
                 // A number, a string, or a value with a custom converter, which we trust.
@@ -99,8 +99,8 @@ internal sealed class JsonContract
 
             JsonContract? child =
                 property.CustomConverter is null
-                && Of(Info.Options.GetTypeInfo(property.PropertyType), known) is { MayLose: true } may
-                    ? may
+                && Of(Info.Options.GetTypeInfo(property.PropertyType), known) is { MayLose: true } lossy
+                    ? lossy
                     : null;
             bool isNeeded =
                 !property.PropertyType.IsValueType

@@ -17,7 +17,8 @@ internal sealed record JsonMember(string Name, Func<object, object?> Get, Type T
     internal bool IsField { get; init; }
 
     /// <summary>
-    /// Returns whether the member is serialized, given the object and the member's value. Null if it always is.
+    /// Returns whether the member is serialized, given the object and the member's value. Null if the member is always
+    /// serialized.
     /// </summary>
     internal Func<object, object?, bool>? IsWritten { get; init; }
 }

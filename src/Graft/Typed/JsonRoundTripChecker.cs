@@ -7,7 +7,7 @@ namespace Graft;
 /// <summary>Detects data that a value loses in a round trip through JSON.</summary>
 /// <remarks>
 /// Comparing the JSON before and after proves nothing, because data that was never written is missing from both. So the
-/// value itself is inspected using the System.Text.Json contracts: each part must keep its runtime type, and each
+/// value itself is inspected using the System.Text.Json contracts: each part must keep the same runtime type, and each
 /// member that isn't deserialized must still have the same value. Most members cannot lose data, and cost nothing to
 /// check.
 /// </remarks>
@@ -18,7 +18,7 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
     private volatile JsonContract? _root;
     private volatile (Type Type, JsonContract Contract)[] _derived = [];
 
-    /// <summary>Describes the loss and how to fix it, or returns null if nothing is lost.</summary>
+    /// <summary>Describes the loss and the fix, or returns null if nothing is lost.</summary>
     /// <param name="sent">The original value.</param>
     /// <param name="read">The deserialized value, or null if there is none.</param>
     internal string? Find(object sent, object? read)
@@ -46,8 +46,9 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
         if (!contract.Keeps(actual))
         {
             string written = contract.Info.Type.Name;
-            return $"{(path.Length == 0 ? "It" : path)} is a {actual.Name} and would come back as {written}, without what only {actual.Name} has. "
-                + $"Put [JsonDerivedType(typeof({actual.Name}), \"{actual.Name}\")] on {written}.";
+            return $"{(path.Length == 0 ? "The value" : path)} has type {actual.Name} but would be deserialized as "
+                + $"{written}, losing the members that only {actual.Name} has. "
+                + $"Add [JsonDerivedType(typeof({actual.Name}), \"{actual.Name}\")] to {written}.";
         }
 
         // Use the runtime type's contract if it is a registered derived type.
@@ -64,14 +65,17 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
             string name = path.Length == 0 ? $"{actual.Name}.{member.Name}" : $"{path}.{member.Name}";
             if (value is null && member.IsNeeded)
             {
-                return $"{name} is null, and is declared as {member.Type.Name}, which never is. Give it a value; or declare it as {member.Type.Name}? if the state machine can do without.";
+                return $"{name} is null, but is declared as non-nullable {member.Type.Name}. "
+                    + $"Assign a value, or declare the member as {member.Type.Name}? if null is valid.";
             }
 
             if (member.IsUnread && back is not null && !IsSame(value, member.Get(back), member.Type))
             {
                 return member.IsField
-                    ? $"{name} is a field, and JSON leaves fields out. Make it a property, or put [JsonInclude] on it; [JsonIgnore], if the state machine can do without."
-                    : $"{name} is written and not read again. Let it be set (\"init\" is enough); or put [JsonIgnore] on it, if the state machine can do without.";
+                    ? $"{name} is a field, and fields are not serialized. Make it a property or add "
+                        + "[JsonInclude], or add [JsonIgnore] if the value is not needed."
+                    : $"{name} has no public setter, so its value is lost on deserialization. Add a public "
+                        + "setter (\"init\" is enough), or add [JsonIgnore] if the value is not needed.";
             }
 
             if (
@@ -159,8 +163,8 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
                 .AsSpan()
                 .SequenceEqual(JsonSerializer.SerializeToUtf8Bytes(read, info));
         }
-        catch (Exception unwritten)
-            when (unwritten is NotSupportedException or InvalidOperationException or JsonException)
+        catch (Exception exception)
+            when (exception is NotSupportedException or InvalidOperationException or JsonException)
         {
             // The values can't be compared, so assume that they are the same.
             return true;

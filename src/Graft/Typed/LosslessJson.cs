@@ -4,14 +4,14 @@ using System.Text.Json.Serialization.Metadata;
 namespace Graft;
 
 /// <summary>
-/// Serializes values as JSON, and refuses any value that would not survive the round trip, because readers would get
-/// something different.
+/// Serializes values as JSON, and rejects any value that would not survive the round trip, because readers would get a
+/// different value.
 /// </summary>
 /// <remarks>
 /// Data would be lost, for example, with a derived type without <c>[JsonDerivedType]</c>, a property that cannot be
 /// set, or a field. Reading also fails for a value that was written before a property was renamed, because that
 /// property's data would be lost. A value that only lacks a property, or only has one that the type no longer has, is
-/// read without it. Thread-safe.
+/// read without that property. Thread-safe.
 /// </remarks>
 /// <typeparam name="T">The declared type of the values.</typeparam>
 public sealed class LosslessJson<T>
@@ -34,19 +34,19 @@ public sealed class LosslessJson<T>
     /// <summary>Serializes a value.</summary>
     /// <param name="value">The value. Must not be null.</param>
     /// <exception cref="JsonException">
-    /// Part of the value would be lost. The message names the member and says what to do.
+    /// Part of the value would be lost. The message names the member and the fix.
     /// </exception>
     public byte[] Write(T value) =>
         value is null
-            ? throw new JsonException("There is no value: it's null.")
-            : Write(value, "isn't written, since something else would be read");
+            ? throw new JsonException("The value must not be null.")
+            : Write(value, "cannot be written, because it would not survive a JSON round trip");
 
     /// <summary>Deserializes a value.</summary>
     /// <param name="json">
     /// The output of <see cref="Write(T)"/>, possibly from another version of the application.
     /// </param>
     /// <exception cref="JsonException">
-    /// The JSON is not valid for this type, or part of it would be lost. The message says what to do.
+    /// The JSON is not valid for this type, or some of the data would be lost. The message explains the fix.
     /// </exception>
     public T Read(ReadOnlySpan<byte> json)
     {
@@ -64,8 +64,8 @@ public sealed class LosslessJson<T>
             catch (JsonException missing) when (missing.Message != unknown.Message)
             {
                 throw new JsonException(
-                    $"{unknown.Message} {missing.Message} If a property of {typeof(T).Name} was renamed, keep its old "
-                        + "name by [JsonPropertyName].",
+                    $"{unknown.Message} {missing.Message} If a property of {typeof(T).Name} was renamed, use "
+                        + "[JsonPropertyName] to keep the old name.",
                     unknown
                 );
             }
@@ -73,14 +73,12 @@ public sealed class LosslessJson<T>
     }
 
     /// <summary>
-    /// Describes what a value lost in the round trip and how to fix it, or returns null if nothing was lost.
+    /// Describes the data that a value lost in the round trip and the fix, or returns null if nothing was lost.
     /// </summary>
     internal string? FindLoss(object sent, object? read) => _losses.Find(sent, read);
 
     /// <param name="value">The value. Must not be null.</param>
-    /// <param name="refusal">
-    /// The phrase in the error message that says what happens to a value that would lose data.
-    /// </param>
+    /// <param name="refusal">The phrase that follows the type name in the error message if data would be lost.</param>
     internal byte[] Write(T value, string refusal)
     {
         byte[] bytes;
@@ -91,18 +89,18 @@ public sealed class LosslessJson<T>
             read = JsonSerializer.Deserialize(bytes, _type);
         }
 #pragma warning disable CA1031 // The application's converters and constructors may throw anything.
-        catch (Exception unread)
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
             throw new JsonException(
-                $"This {value!.GetType().Name} {refusal}. "
-                    + (ExplainLoss(value) ?? $"It can't be written as JSON and read again: {unread.Message}"),
-                unread
+                $"The {value!.GetType().Name} value {refusal}. "
+                    + (ExplainLoss(value) ?? $"Serialization or deserialization failed: {exception.Message}"),
+                exception
             );
         }
 
-        return (read is null ? "JSON has nothing of it." : FindLoss(value!, read)) is { } lost
-            ? throw new JsonException($"This {value!.GetType().Name} {refusal}. {lost}")
+        return (read is null ? "The value deserializes to null." : FindLoss(value!, read)) is { } lost
+            ? throw new JsonException($"The {value!.GetType().Name} value {refusal}. {lost}")
             : bytes;
     }
 
@@ -111,11 +109,14 @@ public sealed class LosslessJson<T>
         try
         {
             return JsonSerializer.Deserialize(json, type)
-                ?? throw new JsonException($"It's null, and no {typeof(T).Name}.");
+                ?? throw new JsonException($"Expected a value of type {typeof(T).Name}, but the JSON is null.");
         }
-        catch (NotSupportedException unread)
+        catch (NotSupportedException exception)
         {
-            throw new JsonException($"It can't be read as {typeof(T).Name}. {unread.Message}", unread);
+            throw new JsonException(
+                $"The JSON cannot be deserialized as {typeof(T).Name}. {exception.Message}",
+                exception
+            );
         }
     }
 

@@ -4,7 +4,8 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// A write-only stream that scans JSON without storing it, to find which of a set of property names don't occur in it.
+/// A write-only stream that scans JSON, without buffering the document, to find which of a set of property names are
+/// absent.
 /// </summary>
 /// <param name="names">The names. Those that are found are removed from the set.</param>
 internal sealed class MissingPropertyScanner(HashSet<string> names) : PlainStream

@@ -7,14 +7,14 @@ namespace Graft;
 
 /// <summary>Provides the JSON contracts of <see cref="IRemoteQueries{TQuery, TAnswer}"/>.</summary>
 /// <remarks>
-/// Trimmed and Native AOT programs have no reflection-based contracts. They get them from the generated context that
-/// contains the state machine's command type.
+/// Trimmed and Native AOT applications have no reflection-based contracts. They use the contracts of the generated
+/// context that contains the state machine's command type.
 /// </remarks>
 internal static class RemoteQueryJson
 {
-    private const string Guarded = "Reflection is used only if it is enabled, which trimming and AOT turn off.";
+    private const string Guarded = "Reflection is used only when enabled. Trimming and AOT disable reflection.";
 
-    // An interface has no fields, so its default method finds the options by the instance.
+    // An interface cannot have instance fields, so the default interface method looks up the options by instance.
     private static readonly ConditionalWeakTable<IRemoteQueries, JsonSerializerOptions> Generated = [];
 
     /// <summary>Records the context of a state machine, unless reflection is available.</summary>
@@ -27,7 +27,7 @@ internal static class RemoteQueryJson
             && commands.Options.TypeInfoResolver is { } resolver
         )
         {
-            // Clients use the web defaults, whatever options the context was generated with.
+            // Clients use the web defaults, regardless of the options that the context was generated with.
             Generated.AddOrUpdate(
                 machine,
                 new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = resolver }
@@ -37,7 +37,7 @@ internal static class RemoteQueryJson
         return machine;
     }
 
-    /// <summary>Returns the contract of a query type or an answer type.</summary>
+    /// <summary>Returns the contract of a query type or a result type.</summary>
     /// <exception cref="NotSupportedException">Reflection is disabled and the context lacks the type.</exception>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Guarded)]
@@ -53,7 +53,8 @@ internal static class RemoteQueryJson
             && options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? type)
             ? (JsonTypeInfo<T>)type
             : throw new NotSupportedException(
-                $"{typeof(T).Name} cannot be serialized, because reflection-based JSON is disabled in this program. "
+                $"{typeof(T).Name} cannot be serialized, because reflection-based JSON is disabled in "
+                    + "this application. "
                     + $"Add [JsonSerializable(typeof({typeof(T).Name}))] to the command type's JsonSerializerContext."
             );
     }

@@ -3,8 +3,8 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>A stream that reads a state and, if it is JSON, collects the property names near its start.</summary>
-/// <param name="source">The state. It is not disposed.</param>
+/// <summary>A stream that reads a saved state and, for JSON, collects the property names near the start.</summary>
+/// <param name="source">The saved state. Not disposed with this stream.</param>
 internal sealed class SampledStream(Stream source) : PlainStream
 {
     // Enough to cover the types in a state, including a few entries of a large dictionary.
@@ -22,7 +22,7 @@ internal sealed class SampledStream(Stream source) : PlainStream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Returns the property names in the sample, or none if it is not JSON.</summary>
+    /// <summary>Returns the property names in the sample, or none if the sample is not JSON.</summary>
     internal HashSet<string> FindNames()
     {
         HashSet<string> names = new(StringComparer.OrdinalIgnoreCase);
@@ -41,7 +41,7 @@ internal sealed class SampledStream(Stream source) : PlainStream
                 }
             }
         }
-        catch (Exception other) when (other is JsonException or InvalidOperationException)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
             names.Clear();
         }

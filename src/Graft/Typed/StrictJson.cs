@@ -21,7 +21,9 @@ internal static class StrictJson
     /// <param name="declared">The original contract.</param>
     /// <param name="refusesUnknown">Whether to fail on members that the type lacks.</param>
     /// <param name="needed">The members that the JSON must contain.</param>
-    /// <returns>The strict contract, or the original one if it was built manually and so cannot be recreated.</returns>
+    /// <returns>
+    /// The strict contract. A manually built contract cannot be recreated, and is returned unchanged.
+    /// </returns>
     internal static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> declared, bool refusesUnknown, NeededMembers needed)
     {
         JsonSerializerOptions options = declared.Options;
@@ -58,11 +60,12 @@ internal static class StrictJson
         {
             if (property.IsExtensionData)
             {
-                // Without a setter, System.Text.Json writes extension data but doesn't read it. With one, it adds to
-                // the existing dictionary.
+                // Without a setter, System.Text.Json writes extension data but doesn't read the data back. With a
+                // setter, extension data is added to the existing dictionary.
                 property.Set ??= static (_, _) =>
                     throw new JsonException(
-                        "The property with [JsonExtensionData] is null and can't be set: give it an empty dictionary."
+                        "The [JsonExtensionData] property is null and has no setter. "
+                            + "Initialize it with an empty dictionary."
                     );
             }
             else if (property is { Set: null, AssociatedParameter: null })
@@ -71,7 +74,7 @@ internal static class StrictJson
             }
             else if (property is { Get: not null, ShouldSerialize: null })
             {
-                // System.Text.Json refuses a required property without a setter. Here the value is passed to the
+                // System.Text.Json rejects a required property without a setter. Here the value is passed to the
                 // constructor instead.
                 property.Set ??= static (_, _) => { };
                 property.IsRequired |=
@@ -81,7 +84,7 @@ internal static class StrictJson
         }
     }
 
-    // Whether a property without a setter is deserialized by populating its existing value.
+    // Whether a property without a setter is deserialized by populating the existing value.
     private static bool IsFilled(JsonPropertyInfo property, JsonTypeInfo type) =>
         (
             property.ObjectCreationHandling

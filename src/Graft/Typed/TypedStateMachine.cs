@@ -48,11 +48,11 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
     }
 
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        _queries is { } asked
-            ? ValueTask.FromResult(asked.Answer(query))
+        _queries is { } queries
+            ? ValueTask.FromResult(queries.Answer(query))
             : throw new NotSupportedException(
-                $"{machine.GetType().Name} answers no other programs. Let it implement IRemoteQueries<TQuery, TAnswer>, or ask "
-                    + "it by RaftNode.ReadAsync on a node."
+                $"{machine.GetType().Name} does not support remote queries. Implement IRemoteQueries<TQuery, "
+                    + "TAnswer>, or read the state with RaftNode.ReadAsync on a node."
             );
 
     public ValueTask<IStateDigest?> BeginDigestAsync() =>
@@ -79,10 +79,10 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
         {
             IEnumerable<string> names = lost.Order(StringComparer.Ordinal).Take(LostNamesMax);
             warn(
-                $"The state that was read from a snapshot has '{string.Join("', '", names)}', "
-                    + $"and {machine.GetType().Name} has nothing of that name any more. If a property was renamed, its "
-                    + "values are lost with the next snapshot: stop the nodes, and keep its old name by "
-                    + "[JsonPropertyName] ('graft help library')."
+                $"The snapshot contains properties that {machine.GetType().Name} no longer saves: "
+                    + $"'{string.Join("', '", names)}'. "
+                    + "If a property was renamed, its values will be lost at the next snapshot. Stop the nodes, and "
+                    + "use [JsonPropertyName] to keep the old name. See 'graft help library'."
             );
         }
 

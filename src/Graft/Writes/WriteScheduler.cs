@@ -15,13 +15,13 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
     private readonly Lock _gate = new();
 
     // The session sequence numbers of commands that have had their turn. Clients retry every few seconds, and a retry
-    // needs no turn because it only returns the first attempt's result.
+    // only returns the first attempt's result, so needs no turn.
     private readonly HashSet<(ulong Session, ulong Sequence)> _numbers = [];
     private readonly Queue<(ulong Session, ulong Sequence)> _oldest = new();
 
     /// <summary>Accepts a command for the log.</summary>
     /// <param name="group">The group.</param>
-    /// <param name="command">The command. Its bytes must not be modified afterwards.</param>
+    /// <param name="command">The command. The bytes must not be modified afterwards.</param>
     /// <param name="options">The timeout and session.</param>
     /// <param name="caller">See <see cref="IWriteTurns.EnterAsync"/>.</param>
     /// <param name="hops">The number of times the command was forwarded.</param>
@@ -61,7 +61,7 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         TimeSpan left = deadline - group.Now;
         options = options with { Timeout = left > TimeSpan.Zero ? left : TimeSpan.FromTicks(1) };
 
-        // If the caller cancels, the command continues and keeps its turn.
+        // If the caller cancels, the command continues and keeps the turn.
         Task<WriteResult> writing = SubmitAsync(group, command, options, hops);
         _ = LeaveAsync(group, writing, options, turn);
         return await writing.WaitAsync(cancellation);
@@ -118,11 +118,12 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
             // The command isn't in the log, so a retry needs a turn too.
             ForgetTurn(options);
         }
-        catch (UnknownOutcomeException late) when (late.Write.Entry != default)
+        catch (UnknownOutcomeException unknown) when (unknown.Write.Entry != default)
         {
-            await UntilAppliedAsync(group, late.Write.Entry.Index);
+            await UntilAppliedAsync(group, unknown.Write.Entry.Index);
         }
-        catch (Exception ended) when (ended is GraftException or ApplyHaltedException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
         {
             // The caller receives this exception.
         }
@@ -132,13 +133,14 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         }
     }
 
-    private static async Task UntilAppliedAsync(GroupActor group, LogIndex place)
+    private static async Task UntilAppliedAsync(GroupActor group, LogIndex index)
     {
         try
         {
-            await group.ReadAsync(ReadConsistency.AtLeast(place), query: null, DoubtMax, CancellationToken.None);
+            await group.ReadAsync(ReadConsistency.AtLeast(index), query: null, DoubtMax, CancellationToken.None);
         }
-        catch (Exception ended) when (ended is GraftException or ApplyHaltedException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
         {
             // This node has stopped applying, or another node is the leader.
         }

@@ -91,7 +91,7 @@ public sealed class ObjectTests : IDisposable
             _store.Objects.Remove(name);
             byte[] other = _store.Objects[Store(keys, [4, 5, 6])];
 
-            _store.Objects[name] = [.. one[..ObjectHead.Size], .. other[ObjectHead.Size..]];
+            _store.Objects[name] = [.. one[..ObjectHeader.Size], .. other[ObjectHeader.Size..]];
 
             await FailAsync(name, keys);
         }

@@ -17,9 +17,9 @@ public sealed class MomentTextTests
     [InlineData("2h ago", "2026-05-03 22:30:00Z")]
     public void Common_time_formats_are_parsed(string typed, string expected)
     {
-        DateTimeOffset? time = MomentText.Parse(typed, Now);
+        DateTimeOffset? time = RestorePointText.Parse(typed, Now);
 
-        Assert.Equal(expected, time is { } read ? MomentText.Of(read) : null);
+        Assert.Equal(expected, time is { } read ? RestorePointText.Of(read) : null);
     }
 
     [Theory]
@@ -29,5 +29,5 @@ public sealed class MomentTextTests
     [InlineData("14")]
     [InlineData("03.05.2026 14:02")]
     [InlineData("2026-13-03")]
-    public void Ambiguous_or_invalid_times_are_rejected(string typed) => Assert.Null(MomentText.Parse(typed, Now));
+    public void Ambiguous_or_invalid_times_are_rejected(string typed) => Assert.Null(RestorePointText.Parse(typed, Now));
 }

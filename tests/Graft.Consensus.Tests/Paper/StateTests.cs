@@ -25,9 +25,9 @@ public sealed class StateTests
     public void A_follower_reports_its_apply_lag_until_it_has_caught_up()
     {
         SingleCore follower = Following([1, 3, 3]);
-        follower.Core.FollowState(new LogIndex(1), follower.Now);
+        follower.Core.ReportApplied(new LogIndex(1), follower.Now);
         follower.Receive(Append(Two, 3, 3, 3, commit: 3));
-        follower.Core.FollowState(new LogIndex(3), follower.Now);
+        follower.Core.ReportApplied(new LogIndex(3), follower.Now);
         follower.Receive(Heartbeat(Two, 3, commit: 3, round: 2));
 
         Assert.Equal(new LogIndex(2), follower.The(MessageKind.AppendEntriesReply).Commit);
@@ -54,7 +54,7 @@ public sealed class StateTests
     public void A_node_whose_state_is_far_behind_campaigns_at_every_second_timeout()
     {
         SingleCore follower = Follower([1, 3, 3], commit: 3);
-        follower.Core.FollowState(new LogIndex(1), follower.Now);
+        follower.Core.ReportApplied(new LogIndex(1), follower.Now);
 
         follower.Pass(T);
         Assert.Equal(Role.Follower, follower.Core.Role);
@@ -67,7 +67,7 @@ public sealed class StateTests
     public void A_halted_follower_reports_it_at_once_and_in_every_reply_until_it_resumes()
     {
         SingleCore follower = Following([1, 3, 3]);
-        follower.Core.FollowState(new LogIndex(1), follower.Now);
+        follower.Core.ReportApplied(new LogIndex(1), follower.Now);
 
         follower.Core.SetHalted(true, follower.Now);
         follower.Receive(Append(Two, 3, 3, 3, commit: 3));
@@ -116,7 +116,7 @@ public sealed class StateTests
     public void The_only_node_that_can_lead_does_not_wait_for_its_state()
     {
         SingleCore alone = Follower([1, 3, 3], commit: 3, members: Membership.Of(1));
-        alone.Core.FollowState(new LogIndex(1), alone.Now);
+        alone.Core.ReportApplied(new LogIndex(1), alone.Now);
 
         alone.Pass(T);
 

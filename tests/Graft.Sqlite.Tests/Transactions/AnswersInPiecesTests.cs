@@ -158,7 +158,7 @@ public sealed class AnswersInPiecesTests
                 );
                 await using IAsyncEnumerator<SqlAnswer> pieces = stream.Pieces.GetAsyncEnumerator();
                 Assert.True(await pieces.MoveNextAsync());
-                Assert.Equal(1, at("b").Machine.Remote.LongAnswerCount);
+                Assert.Equal(1, at("b").Machine.Remote.PagedResultCount);
                 asked = isLost ? "c" : "b";
                 await Task.Delay(TimeSpan.FromSeconds(isLost ? 1 : 61), world.World.Time, CancellationToken.None);
 
@@ -170,7 +170,7 @@ public sealed class AnswersInPiecesTests
 
                 Assert.StartsWith("The rest of the answer is lost", failed.Message, StringComparison.Ordinal);
                 await Task.Delay(TimeSpan.FromSeconds(61), world.World.Time, CancellationToken.None);
-                Assert.Equal(0, at("b").Machine.Remote.LongAnswerCount);
+                Assert.Equal(0, at("b").Machine.Remote.PagedResultCount);
             }
         );
 

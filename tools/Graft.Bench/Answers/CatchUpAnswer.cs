@@ -69,7 +69,7 @@ internal static class CatchUpAnswer
         TimeSpan empty = await JoinAsync($"{root}-empty", extra, 0, stop);
         TimeSpan full = await JoinAsync(root, extra, Values, stop);
         await Progress.SayAsync(
-            $"a node joined in {full.TotalSeconds:0.00} s, without data in {empty.TotalSeconds:0.00} s"
+            $"a node joined in {full.TotalSeconds:0.00} s with data, and in {empty.TotalSeconds:0.00} s without"
         );
         return Megabytes / (full - empty).TotalSeconds;
     }
@@ -120,7 +120,7 @@ internal static class CatchUpAnswer
             );
             if (end.Outcome != CallOutcome.Done)
             {
-                throw new BenchmarkFailedException($"A write ended as {end.Outcome}. {end.Text}");
+                throw new BenchmarkFailedException($"A write failed with outcome {end.Outcome}. {end.Text}");
             }
         }
 

@@ -140,7 +140,7 @@ internal static class FailoverAnswer
         );
         if (end.Outcome != CallOutcome.Done)
         {
-            throw new BenchmarkFailedException($"The leader didn't hand over. {end.Text}");
+            throw new BenchmarkFailedException($"The leadership transfer failed. {end.Text}");
         }
     }
 }

@@ -23,7 +23,7 @@ internal sealed record ReportArguments
     )
     {
         arguments = new ReportArguments { Page = File.Exists(ReportPage.Default) ? ReportPage.Default : null };
-        List<Question> asked = [];
+        List<Question> selected = [];
         error = null;
         for (int i = 0; i < args.Length && error is null; i++)
         {
@@ -46,23 +46,23 @@ internal sealed record ReportArguments
                     i++;
                     break;
                 case "--page" or "--rqlite":
-                    error = $"{argument} expects a file, and got '{next}'.";
+                    error = $"{argument} must be an existing file, but was '{next}'.";
                     break;
                 default:
                     if (Bench.Answers.Questions.All.FirstOrDefault(question => question.Name == argument) is { } found)
                     {
-                        asked.Add(found);
+                        selected.Add(found);
                     }
                     else
                     {
-                        error = $"'{argument}' is neither a question nor an option.";
+                        error = $"Unknown benchmark or option '{argument}'.";
                     }
 
                     break;
             }
         }
 
-        arguments = asked.Count > 0 ? arguments with { Questions = asked } : arguments;
+        arguments = selected.Count > 0 ? arguments with { Questions = selected } : arguments;
         return error is null;
     }
 }

@@ -7,26 +7,26 @@ internal static class ReportCommand
 {
     private static string Usage =>
         $"""
-            usage: ./bench report [QUESTION...] [options]
+            usage: ./bench report [BENCHMARK...] [options]
 
-            Answers what people ask about speed, each in one or two minutes, on nodes as processes, with real flushes.
-            What the machine allows at best is measured in the same run. All questions are asked if none is named:
+            Runs the main benchmarks on node processes with fsync enabled. Each takes one or two minutes and measures
+            the hardware limit in the same run. If you specify no benchmark, all of them run:
 
             {string.Join('\n', Questions.All.Select(static question => $"  {question.Name, -10} {question.Text}"))}
 
-              --print        print the answers only; without, each is also written to {ReportPage.Default} as
-                             soon as it's there, and a run that is stopped says how to go on
-              --page PATH    write them to another page with the same marks
-              --rqlite PATH  measure this rqlited beside Graft where SQL is asked about
-              --large        start a node with 10 GB, too
+              --print        only print the results. By default, each is also written to {ReportPage.Default}
+                             as soon as it is available. An interrupted run prints the command to resume it
+              --page PATH    write the results to another page that has the same marker comments
+              --rqlite PATH  compare with this rqlited executable in the sql benchmark
+              --large        also measure startup with a 10 GB database
 
-            With etcd and canonical/raft installed, they are measured in turns with Graft:
-            tools/rival-etcd-server/run --install and tools/rival-canonical-raft/run --install.
+            If etcd and canonical/raft are installed, they are measured too, in interleaved rounds. To install them,
+            run tools/rival-etcd-server/run --install and tools/rival-canonical-raft/run --install.
 
-            Parts of Graft by themselves, with options of their own (./bench PART --help):
+            Individual benchmarks have their own options (./bench NAME --help):
 
-              cluster, http, transactions, locks, strangers, dotnet, idle  whole nodes
-              core, log, wire, follower                                 the protocol, the disk, messages, memory
+              cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
+              core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;
 
     internal static async Task<int> RunAsync(ReadOnlyMemory<string> args)
@@ -42,7 +42,7 @@ internal static class ReportCommand
             return BenchCommand.BadArguments;
         }
 
-        bool isWhole = true;
+        bool allSucceeded = true;
         foreach (Question question in arguments.Questions)
         {
             long began = Stopwatch.GetTimestamp();
@@ -63,14 +63,14 @@ internal static class ReportCommand
             {
                 IEnumerable<Question> left = arguments.Questions.SkipWhile(each => each != question);
                 string names = string.Join(' ', left.Select(static each => each.Name));
-                await Progress.SayAsync($"To go on: ./bench report {names}");
+                await Progress.SayAsync($"To resume, run: ./bench report {names}");
                 return status;
             }
 
-            isWhole &= status == BenchCommand.Success;
+            allSucceeded &= status == BenchCommand.Success;
         }
 
-        return isWhole ? BenchCommand.Success : BenchCommand.Failure;
+        return allSucceeded ? BenchCommand.Success : BenchCommand.Failure;
     }
 
     internal static int Explain()

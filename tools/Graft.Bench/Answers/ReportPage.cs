@@ -22,7 +22,7 @@ internal sealed class ReportPage(string path)
         if (from < 0 || to < from)
         {
             throw new BenchmarkFailedException(
-                $"{path} has no place for this answer. Expected the lines {begin.TrimEnd()} and {end} in it."
+                $"{path} has no markers for this benchmark. It must contain the lines {begin.TrimEnd()} and {end}."
             );
         }
 

@@ -92,15 +92,15 @@ internal static class StartAnswer
         async Task PostAsync(string body)
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");
-            using HttpResponseMessage answer = await http.PostAsync(
+            using HttpResponseMessage response = await http.PostAsync(
                 "/db/execute?step_budget=100000000&timeout=60s",
                 content,
                 stop
             );
-            string text = await answer.Content.ReadAsStringAsync(stop);
-            if (!answer.IsSuccessStatusCode || text.Contains("\"error\"", StringComparison.Ordinal))
+            string text = await response.Content.ReadAsStringAsync(stop);
+            if (!response.IsSuccessStatusCode || text.Contains("\"error\"", StringComparison.Ordinal))
             {
-                throw new BenchmarkFailedException($"The server answered {(int)answer.StatusCode} {text}");
+                throw new BenchmarkFailedException($"The server returned HTTP {(int)response.StatusCode}: {text}");
             }
         }
     }

@@ -77,7 +77,7 @@ internal sealed class Writers : IAsyncDisposable
             CallEnd end = await caller.WriteAsync(write, timeout, CancellationToken.None);
             if (end.Outcome != CallOutcome.Done)
             {
-                throw new BenchmarkFailedException($"A write ended as {end.Outcome}. {end.Text}");
+                throw new BenchmarkFailedException($"A write failed with outcome {end.Outcome}. {end.Text}");
             }
 
             lock (_gate)

@@ -9,30 +9,32 @@ internal sealed record ClusterArguments
     internal const string Usage = """
         usage: ./bench cluster [options]
 
-        Measures whole nodes, each a process of its own (tools/Graft.NodeProcess), with data on disk, real flushes and TCP
-        between them. Clients are closed loops: each sends its next call when the last one is answered. All clusters are
-        started once and warm up together; then rounds take turns, with the disk and loopback alone in between.
+        Measures complete nodes, each in its own process (tools/Graft.NodeProcess), with data on disk, fsync enabled
+        and TCP between them. Clients are closed-loop: each sends its next request after the previous response. All
+        clusters start once and warm up together. Their rounds are then interleaved with each other and with
+        measurements of the raw disk and loopback latency. Defaults are in parentheses.
 
-          --clients N,…    how many call at once, each 1 to 65536                              (64)
-          --size BYTES     of a command, 24 to 1048576                                         (256)
-          --seconds S      measured seconds of each round, 0.1 to 600                          (2)
-          --warm S         seconds before the first round; a node's code is slow in its first  (10)
-          --rounds N       how many of each, 1 to 99; medians are shown                        (3)
-          --nodes N        members, 1 to 9                                                     (3)
-          --groups N       with --inside: the clients write to so many groups, 1 to 1000       (1)
-          --read LEVEL     read instead of writing: linearizable, lease or local
-          --spread         call all members alike; without, the leader
-          --inside         the clients live in the leader's process, as in a program that embeds a node; without, they live
-                           in this one and share a connection to each node
-          --rival NAME     measure it beside ours; may be repeated
-                             etcd                a server; writes and linearizable reads, unless --read says which
-                             canonical           canonical/raft, a library in C, with --inside
-                             canonical-together  the same, where clients that are ready at once share a call
-                             graft=PATH          another build of ours: its Graft.NodeProcess.dll
-                           tools/rival-etcd-server/run and tools/rival-canonical-raft/run install theirs with --install
-          --dir PATH       where nodes keep their data, in a directory that is made there and removed  (the temporary one)
+          --clients N,…    concurrent clients, 1 to 65536 for each value                       (64)
+          --size BYTES     command size, 24 to 1048576                                         (256)
+          --seconds S      measurement time per round, 0.1 to 600                              (2)
+          --warm S         warm-up time before the first round, for JIT compilation            (10)
+          --rounds N       number of rounds, 1 to 99; the medians are reported                 (3)
+          --nodes N        cluster size, 1 to 9                                                (3)
+          --groups N       with --inside: number of groups to write to, 1 to 1000              (1)
+          --read LEVEL     measure reads instead of writes: linearizable, lease or local
+          --spread         spread requests evenly over all members instead of calling the leader
+          --inside         run the clients in the leader's process, as in an application that embeds a node. By
+                           default, they run in this process and share one connection to each node
+          --rival NAME     compare with another system; can be repeated
+                             etcd                an etcd server; writes and linearizable reads, unless --read is set
+                             canonical           canonical/raft, a C library; requires --inside
+                             canonical-together  the same, with all ready clients batched into one call
+                             graft=PATH          another build of Graft; PATH is its Graft.NodeProcess.dll
+                           To install them, run tools/rival-etcd-server/run or tools/rival-canonical-raft/run
+                           with --install
+          --dir PATH       where to create the temporary data directory                        (system temp directory)
           --json           print JSON instead of text
-          --help           print this
+          --help           show this help
         """;
 
     internal IReadOnlyList<int> Clients { get; private init; } = [64];
@@ -129,13 +131,13 @@ internal sealed record ClusterArguments
                     arguments = arguments with { Directory = value };
                     break;
                 case "--rival":
-                    error = $"--rival expects {ClusterSide.Names}, and got '{value}'.";
+                    error = $"--rival must be {ClusterSide.Names}, but was '{value}'.";
                     break;
                 case "--seconds" or "--warm" or "--read" or "--dir":
-                    error = $"'{value}' is no value of {option}. The options are listed below.";
+                    error = $"Invalid value '{value}' for {option}. The options are listed below.";
                     break;
                 default:
-                    error = $"Expected an option of ./bench cluster and got '{option}'. The options are listed below.";
+                    error = $"Unknown option '{option}' for ./bench cluster. The options are listed below.";
                     break;
             }
 
@@ -170,7 +172,7 @@ internal sealed record ClusterArguments
             || number > most
         )
         {
-            error = $"{option} expects a number from {least} to {most}, and got '{value}'.";
+            error = $"{option} must be a number from {least} to {most}, but was '{value}'.";
         }
 
         return number;

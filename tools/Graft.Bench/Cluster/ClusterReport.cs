@@ -47,13 +47,13 @@ internal sealed record ClusterReport(
         int width = Rows.Max(static row => row.Name.Length);
         string inside = IsInside ? ", callers inside the leader" : "";
         var text = new StringBuilder();
-        Line($"{Nodes} nodes, {Size} bytes, {Rounds} rounds of {Seconds} s of each in turns, medians{inside}");
+        Line($"{Nodes} nodes, {Size} bytes, medians of {Rounds} interleaved rounds of {Seconds} s{inside}");
         Line(
-            $"limits: a flush {Limits.Flush:0} µs, {Limits.FlushOfThree:0} µs on three files at once; loopback and back {Limits.RoundTrip:0} µs"
+            $"hardware limits: fsync {Limits.Flush:0} µs ({Limits.FlushOfThree:0} µs on three files at once), loopback round trip {Limits.RoundTrip:0} µs"
         );
         text.AppendLine();
         Line(
-            $"call               clients  {"whose".PadRight(width)}       per s    ours   p50 ms   p99 ms  p99.9 ms  flushes/s  CPU µs: nodes  clients  failed"
+            $"operation          clients  {"name".PadRight(width)}       ops/s   ratio   p50 ms   p99 ms  p99.9 ms   fsyncs/s  CPU µs: nodes  clients  failed"
         );
         foreach (Row row in Rows)
         {

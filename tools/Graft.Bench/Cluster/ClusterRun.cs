@@ -37,7 +37,7 @@ internal sealed record ClusterRun(
         LoadResult result = await cluster.LoadAsync(load, ReadAsync, cancellation);
         if (result.Done == 0)
         {
-            throw new BenchmarkFailedException("Not a single call was done.");
+            throw new BenchmarkFailedException("No request succeeded during the measurement.");
         }
 
         return new ClusterRun(

@@ -8,12 +8,12 @@ internal static class IdleCommand
     private const string Usage = """
         usage: ./bench idle [--groups N] [--seconds S] [--nodes K]
 
-        Starts K nodes as processes, each a member of the same N groups, waits until they have come to rest, and measures
-        the processor time and the memory of each for S seconds.
+        Starts K node processes that are members of the same N groups, waits for the groups to quiesce, and measures
+        each node's CPU time and memory for S seconds. Defaults are in parentheses.
 
-          --groups N    how many groups                     (1000)
-          --seconds S   how long is measured                (20)
-          --nodes K     how many nodes                      (3)
+          --groups N    number of groups                    (1000)
+          --seconds S   measurement time                    (20)
+          --nodes K     number of nodes                     (3)
         """;
 
     internal static async Task<int> RunAsync(ReadOnlyMemory<string> args)

@@ -7,7 +7,7 @@ namespace Graft.Bench.Cluster;
 internal sealed class OutsideLoad(ClusterLoad load, Func<int, IMeasuredCaller> caller)
 {
     private bool _isMeasured;
-    private bool _goesOn = true;
+    private bool _isRunning = true;
 
     /// <inheritdoc cref="IMeasuredCluster.LoadAsync"/>
     internal async Task<LoadResult> RunAsync(Func<Task> edge, CancellationToken cancellation)
@@ -19,7 +19,7 @@ internal sealed class OutsideLoad(ClusterLoad load, Func<int, IMeasuredCaller> c
         if (Array.FindIndex(first, static end => end.Outcome != CallOutcome.Done) is >= 0 and int at)
         {
             CallEnd failed = first[at];
-            throw new BenchmarkFailedException($"The first write ended as {failed.Outcome}. {failed.Text}");
+            throw new BenchmarkFailedException($"The first write failed with outcome {failed.Outcome}. {failed.Text}");
         }
 
         Task<(List<long> Done, long Failed)>[] running =
@@ -40,7 +40,7 @@ internal sealed class OutsideLoad(ClusterLoad load, Func<int, IMeasuredCaller> c
         }
         finally
         {
-            Volatile.Write(ref _goesOn, false);
+            Volatile.Write(ref _isRunning, false);
             await Task.WhenAll(running);
         }
 
@@ -56,7 +56,7 @@ internal sealed class OutsideLoad(ClusterLoad load, Func<int, IMeasuredCaller> c
     {
         List<long> done = [];
         long failed = 0;
-        while (Volatile.Read(ref _goesOn))
+        while (Volatile.Read(ref _isRunning))
         {
             long start = Stopwatch.GetTimestamp();
             CallEnd end = load.Read is null ? await each.WriteAsync() : await each.ReadAsync();

@@ -62,7 +62,7 @@ internal sealed class OwnCluster : IMeasuredCluster
         {
             { IsInside: true, Read: null } => _nodes[_leader].LoadAsync(load.Order, edge, cancellation),
             { IsInside: true } => throw new BenchmarkFailedException(
-                "Callers inside the leader write. Leave out --read, or --inside."
+                "--inside supports only writes. Remove either --read or --inside."
             ),
             _ => new OutsideLoad(load, Caller).RunAsync(edge, cancellation),
         };
@@ -106,6 +106,6 @@ internal sealed class OwnCluster : IMeasuredCluster
             await Task.Delay(100, cancellation);
         }
 
-        throw new BenchmarkFailedException("Nobody leads after 10 s.");
+        throw new BenchmarkFailedException("No leader was elected within 10 s.");
     }
 }

@@ -26,7 +26,7 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
     private static readonly GroupId Group = new(1);
     private static readonly Term Term = new(3);
     private static readonly MessageEnds Ends = new(new ClusterId(1), new NodeId(1), new NodeId(2), new Incarnation(1));
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly NodeRuntime _runtime;
     private readonly GroupActor _actor;
@@ -110,10 +110,10 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
                 (long)(count - (2 * entries))
                 * (PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0))
             );
-        bool isApplied = SpinWait.SpinUntil(() => _machine.Bytes >= applied, Patience);
+        bool isApplied = SpinWait.SpinUntil(() => _machine.Bytes >= applied, Timeout);
         return isApplied
             ? new FollowerReport.Row(entries, appends, count / elapsed.TotalSeconds, (double)allocated / appends)
-            : throw new BenchmarkFailedException("The state machine was not given what was committed.");
+            : throw new BenchmarkFailedException("Timed out waiting for the committed entries to be applied.");
     }
 
     bool IPeers.Send(GroupId group, in Message message, ReadOnlySpan<StoredEntry> entries)
@@ -132,7 +132,7 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
     Incarnation IPeers.IncarnationOf(NodeId node) => Ends.FromIncarnation;
 
     void IPeers.FetchSnapshot(GroupActor group, Snapshot snapshot, NodeId from) =>
-        throw new InvalidOperationException("Nobody offers a snapshot.");
+        throw new InvalidOperationException("This benchmark never sends snapshots.");
 
     void IPeers.AbandonSnapshot(GroupId group, EntryId last) { }
 
@@ -179,7 +179,7 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
         {
             _actor.Receive(
                 WireMessage.Take(decoded, _messages, _runtime.EntryBytesMax)
-                    ?? throw new BenchmarkFailedException("An entry did not come out of its frame as it went in.")
+                    ?? throw new BenchmarkFailedException("An entry failed verification after it was decoded.")
             );
         }
 
@@ -187,10 +187,10 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
         _last = new EntryId(Term, last);
         while (Volatile.Read(ref _matched) < last.Value)
         {
-            if (!_acknowledged.WaitOne(Patience))
+            if (!_acknowledged.WaitOne(Timeout))
             {
                 throw new BenchmarkFailedException(
-                    $"The follower has not acknowledged entry {last} in {Patience.TotalSeconds:0} s; its failure: {_runtime.Failed.Status}."
+                    $"The follower didn't acknowledge entry {last} within {Timeout.TotalSeconds:0} s. Status of the node's failure task: {_runtime.Failed.Status}."
                 );
             }
         }

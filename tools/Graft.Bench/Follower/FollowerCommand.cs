@@ -10,14 +10,15 @@ internal static class FollowerCommand
     private const string Usage = """
         usage: ./bench follower [options]
 
-        Feeds a follower with the frames of a leader, in one process, and counts what the process allocates: decoding, the group's actor,
-        the log with real flushes, commit, the state machine. docs/internals/benchmarks.md explains.
+        Feeds a leader's frames to a follower in this process and measures the allocations of decoding, the group's
+        actor, the log (with fsync enabled), the commit and the state machine. See docs/internals/benchmarks.md.
+        Defaults are in parentheses.
 
-          --appends N      of each size, 10 to 1000000               (1000)
-          --dir PATH       where the log lies, in a directory that is made there and removed  (the system's temporary one)
-          --types          in a pass of its own, which objects it allocates: one in a hundred kilobytes is looked at
+          --appends N      number of appends of each size, 10 to 1000000  (1000)
+          --dir PATH       where to create the temporary log directory    (system temp directory)
+          --types          add a pass that samples the allocated types, about once per 100 KB
           --json           print JSON instead of text
-          --help           print this
+          --help           show this help
         """;
 
     // The number of recent entries kept in memory, each with its message if it arrived alone. The pools reach their
@@ -54,7 +55,7 @@ internal static class FollowerCommand
                     return BenchCommand.Success;
                 default:
                     await Console.Error.WriteLineAsync(
-                        $"'{args.Span[i]} {value}' is no option of ./bench follower.\n\n{Usage}"
+                        $"Invalid option or value for ./bench follower: '{args.Span[i]} {value}'.\n\n{Usage}"
                     );
                     return BenchCommand.BadArguments;
             }

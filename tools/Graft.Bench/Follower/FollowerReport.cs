@@ -20,7 +20,7 @@ internal sealed record FollowerReport(int PayloadBytes, IReadOnlyList<FollowerRe
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"a follower's way from the frame to the state machine, entries of {PayloadBytes} bytes, one append at a time"
+            $"follower, from frame to state machine: entries of {PayloadBytes} bytes, one append at a time"
         );
         text.AppendLine("entries per append  appends    entries/s  bytes allocated per append");
         foreach (Row row in Rows)
@@ -37,7 +37,7 @@ internal sealed record FollowerReport(int PayloadBytes, IReadOnlyList<FollowerRe
 
         text.Append(
             CultureInfo.InvariantCulture,
-            $"per entry: {BytesPerEntry:0.00} bytes, the difference of the first row and the last"
+            $"allocated per entry: {BytesPerEntry:0.00} bytes, from the difference between the first and last rows"
         );
         return text.ToString();
     }

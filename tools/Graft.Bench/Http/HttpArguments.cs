@@ -9,19 +9,20 @@ internal sealed record HttpArguments
     internal const string Usage = """
         usage: ./bench http [options]
 
-        Measures three servers, each a process of its own, with data on disk and real flushes, over HTTP in rqlite's dialect. Clients are
-        closed loops with a connection each to the leader: a request inserts rows of a number and 100 bytes of text.
-        docs/internals/benchmarks.md explains.
+        Measures three server processes over the rqlite-compatible HTTP API, with data on disk and fsync enabled.
+        Clients are closed-loop, each with its own connection to the leader. A request inserts rows that contain a
+        number and 100 bytes of text. See docs/internals/benchmarks.md. Defaults are in parentheses.
 
-          --clients N,…        how many call at once, each 1 to 1024                    (1,16,64)
-          --rows N             rows in a request, 1 to 1000, in one transaction if above 1    (1)
-          --seconds S          measured seconds, 0.1 to 600; a third of it, but 1 to 5, is run before  (5)
-          --rival rqlite=PATH  rqlited on the same calls, in turns with ours
-          --rival graft=PATH   the same with another build of ours: its Graft.Cli.dll
-          --rounds N           how many of each, 1 to 99                                (3)
-          --dir PATH           where servers keep their data, in a directory that is made there and removed  (the system's temporary one)
+          --clients N,…        concurrent clients, 1 to 1024 for each value                 (1,16,64)
+          --rows N             rows per request, 1 to 1000, inserted in one transaction     (1)
+          --seconds S          measurement time per round, 0.1 to 600. Each round starts    (5)
+                               with a warm-up of a third of that, limited to 1 to 5 s
+          --rival rqlite=PATH  compare with this rqlited executable, in interleaved rounds
+          --rival graft=PATH   compare with another build of Graft; PATH is its Graft.Cli.dll
+          --rounds N           number of rounds, 1 to 99                                    (3)
+          --dir PATH           where to create the temporary data directory                 (system temp directory)
           --json               print JSON instead of text
-          --help               print this
+          --help               show this help
         """;
 
     internal IReadOnlyList<int> Clients { get; init; } = [1, 16, 64];
@@ -87,10 +88,10 @@ internal sealed record HttpArguments
                     arguments = arguments with { Directory = value };
                     break;
                 case "--clients" or "--rows" or "--rounds" or "--seconds" or "--rival" or "--dir":
-                    error = $"'{value}' is no value of {option}. The options are listed below.";
+                    error = $"Invalid value '{value}' for {option}. The options are listed below.";
                     break;
                 default:
-                    error = $"Expected an option of ./bench http and got '{option}'. The options are listed below.";
+                    error = $"Unknown option '{option}' for ./bench http. The options are listed below.";
                     break;
             }
 

@@ -93,7 +93,7 @@ internal sealed class HttpCaller : IDisposable
         }
 
         int more = _socket.Receive(_buffer.AsSpan(_received));
-        _received = more > 0 ? _received + more : throw new BenchmarkFailedException($"{_url} ended the connection.");
+        _received = more > 0 ? _received + more : throw new BenchmarkFailedException($"{_url} closed the connection.");
         bool isWhole = IsWhole(Answer);
         ReadOnlySpan<byte> version = "HTTP/1.1 "u8;
         status = isWhole ? int.Parse(Answer.Slice(version.Length, 3), CultureInfo.InvariantCulture) : 0;
@@ -101,7 +101,7 @@ internal sealed class HttpCaller : IDisposable
     }
 
     /// <summary>Creates the exception for an unexpected response.</summary>
-    internal BenchmarkFailedException Refused() => new($"{_url} answered {Encoding.UTF8.GetString(Answer)}");
+    internal BenchmarkFailedException Refused() => new($"Unexpected response from {_url}: {Encoding.UTF8.GetString(Answer)}");
 
     public void Dispose() => _socket.Dispose();
 

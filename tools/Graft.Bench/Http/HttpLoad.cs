@@ -42,7 +42,7 @@ internal static class HttpLoad
     {
         var url = new Uri(server, rows > 1 ? "/db/execute?transaction" : "/db/execute");
         bool isMeasured = false;
-        bool goesOn = true;
+        bool shouldContinue = true;
         var done = new List<long>();
         Task running = Task.Factory.StartNew(
             Loop,
@@ -62,13 +62,13 @@ internal static class HttpLoad
         }
         finally
         {
-            Volatile.Write(ref goesOn, false);
+            Volatile.Write(ref shouldContinue, false);
             await running;
         }
 
         double[] times = [.. done.Order().Select(static ticks => ticks * 1000.0 / Stopwatch.Frequency)];
         return times.Length == 0
-            ? throw new BenchmarkFailedException("Not a single request was done.")
+            ? throw new BenchmarkFailedException("No request completed during the measurement.")
             : new HttpRun(times.Length / measured, times[times.Length / 2], times[(int)(times.Length * 0.99)]);
 
         void Loop()
@@ -84,23 +84,23 @@ internal static class HttpLoad
                     caller.Send(Body(number++, rows));
                 }
 
-                var answered = new List<Socket>();
+                var readable = new List<Socket>();
                 while (callers.Count > 0)
                 {
-                    answered.Clear();
-                    answered.AddRange(callers.Keys);
-                    if (answered.Count > 1)
+                    readable.Clear();
+                    readable.AddRange(callers.Keys);
+                    if (readable.Count > 1)
                     {
-                        Socket.Select(answered, null, null, HttpCaller.Patience);
-                        if (answered.Count == 0)
+                        Socket.Select(readable, null, null, HttpCaller.Patience);
+                        if (readable.Count == 0)
                         {
                             throw new BenchmarkFailedException(
-                                $"{url} answered nobody for {HttpCaller.Patience.TotalSeconds:0} s."
+                                $"{url} sent no response for {HttpCaller.Patience.TotalSeconds:0} s."
                             );
                         }
                     }
 
-                    foreach (Socket socket in answered)
+                    foreach (Socket socket in readable)
                     {
                         HttpCaller caller = callers[socket];
                         if (!caller.Receive())
@@ -113,7 +113,7 @@ internal static class HttpLoad
                             done.Add(Stopwatch.GetTimestamp() - caller.SentAt);
                         }
 
-                        if (Volatile.Read(ref goesOn))
+                        if (Volatile.Read(ref shouldContinue))
                         {
                             caller.Send(Body(number++, rows));
                         }

@@ -18,10 +18,10 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"inserts over HTTP: 3 nodes, {RowsEach} rows in a request, {Rounds} rounds of {Seconds:0.0} s of each in turns; the median round"
+            $"inserts over HTTP: 3 nodes, {RowsEach} rows per request, medians of {Rounds} interleaved rounds of {Seconds:0.0} s"
         );
         text.AppendLine();
-        text.AppendLine("clients  whose   requests/s     rows/s    ratio   p50 ms   p99 ms");
+        text.AppendLine("clients  system  requests/s     rows/s    ratio   p50 ms   p99 ms");
         foreach (Row row in Rows)
         {
             Append(row.Clients, "graft", row.Own, row.Ratio);
@@ -33,10 +33,10 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
 
         return text.ToString().TrimEnd();
 
-        void Append(int clients, string whose, HttpRun run, double? ratio) =>
+        void Append(int clients, string system, HttpRun run, double? ratio) =>
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"{clients, 7}  {whose, -6} {run.PerSecond, 11:N0} {run.PerSecond * RowsEach, 10:N0} {(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""), 8} {run.P50, 8:0.00} {run.P99, 8:0.00}"
+                $"{clients, 7}  {system, -6} {run.PerSecond, 11:N0} {run.PerSecond * RowsEach, 10:N0} {(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""), 8} {run.P50, 8:0.00} {run.P99, 8:0.00}"
             );
     }
 

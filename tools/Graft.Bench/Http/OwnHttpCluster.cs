@@ -32,10 +32,10 @@ internal sealed class OwnHttpCluster : IHttpCluster
         {
             string program = otherBuild ?? Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll");
             root = otherBuild is null ? root : Path.Join(root, "other");
-            string? founder = null;
+            string? bootstrapNode = null;
             for (int node = 0; node < Nodes; node++)
             {
-                string[] peer = founder is null ? ["--bootstrap"] : ["-c", founder];
+                string[] peer = bootstrapNode is null ? ["--bootstrap"] : ["-c", bootstrapNode];
                 var server = ServerChild.Start(
                     "dotnet",
                     [
@@ -53,11 +53,11 @@ internal sealed class OwnHttpCluster : IHttpCluster
                 );
                 cluster._servers.Add(server);
                 using JsonDocument ready = JsonDocument.Parse(await server.ReadLineAsync(cancellation));
-                founder ??= ready.RootElement.GetProperty("address").GetString();
+                bootstrapNode ??= ready.RootElement.GetProperty("address").GetString();
             }
 
             // The bootstrap node is still the leader, because no other node has had a reason to campaign.
-            cluster.Leader = new Uri($"http://{founder}");
+            cluster.Leader = new Uri($"http://{bootstrapNode}");
             return cluster;
         }
         catch

@@ -7,7 +7,7 @@ internal sealed class RqliteCluster : IHttpCluster
 {
     private const int Nodes = 3;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly List<ServerChild> _servers = [];
 
@@ -73,7 +73,7 @@ internal sealed class RqliteCluster : IHttpCluster
 
     private async Task AwaitReadyAsync(HttpClient http, Uri ready, CancellationToken cancellation)
     {
-        for (TimeSpan waited = default; waited < Patience; waited += TimeSpan.FromMilliseconds(100))
+        for (TimeSpan waited = default; waited < Timeout; waited += TimeSpan.FromMilliseconds(100))
         {
             _servers[^1].ExpectRunning();
             try
@@ -92,6 +92,6 @@ internal sealed class RqliteCluster : IHttpCluster
             await Task.Delay(100, cancellation);
         }
 
-        throw new IOException($"rqlite isn't ready after {Patience.TotalSeconds:0} s.");
+        throw new IOException($"rqlite didn't become ready within {Timeout.TotalSeconds:0} s.");
     }
 }

@@ -6,7 +6,7 @@ namespace Graft.Bench.Http;
 /// <summary>A server's child process, which is killed on disposal.</summary>
 internal sealed class ServerChild : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly Process _process;
     private readonly StringBuilder _errors = new();
@@ -49,11 +49,11 @@ internal sealed class ServerChild : IAsyncDisposable
         };
         try
         {
-            return new ServerChild(Process.Start(start) ?? throw new IOException($"{program} was not started."));
+            return new ServerChild(Process.Start(start) ?? throw new IOException($"Failed to start {program}."));
         }
-        catch (System.ComponentModel.Win32Exception unknown)
+        catch (System.ComponentModel.Win32Exception exception)
         {
-            throw new IOException($"{program} was not started: {unknown.Message}", unknown);
+            throw new IOException($"Failed to start {program}: {exception.Message}", exception);
         }
     }
 
@@ -63,16 +63,16 @@ internal sealed class ServerChild : IAsyncDisposable
     /// </exception>
     internal async Task<string> ReadLineAsync(CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(Timeout);
         try
         {
-            return await _process.StandardOutput.ReadLineAsync(patience.Token)
-                ?? throw new IOException($"A server ended. {Errors()}");
+            return await _process.StandardOutput.ReadLineAsync(timeout.Token)
+                ?? throw new IOException($"A server exited unexpectedly. {Errors()}");
         }
         catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
         {
-            throw new IOException($"A server isn't ready after {Patience.TotalSeconds:0} s. {Errors()}", late);
+            throw new IOException($"A server didn't become ready within {Timeout.TotalSeconds:0} s. {Errors()}", late);
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class ServerChild : IAsyncDisposable
     {
         if (_process.HasExited)
         {
-            throw new IOException($"A server ended with status {_process.ExitCode}. {Errors()}");
+            throw new IOException($"A server exited with status {_process.ExitCode}. {Errors()}");
         }
     }
 

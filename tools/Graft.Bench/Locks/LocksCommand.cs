@@ -12,9 +12,9 @@ internal static class LocksCommand
     private const string Usage = """
         usage: ./bench locks
 
-        Starts three nodes in this process, on the disk and on ports of this machine, and measures for 3 s each:
-        locks taken and given back by 1 and by 64 callers, and one lock that 64 callers pass on. Then a program stops
-        answering, and the next one waits for its lock.
+        Starts three nodes in this process, with a real disk and loopback ports. Measures for 3 s each how fast locks
+        are acquired and released by 1 caller, by 64 callers with separate locks, and by 64 callers that contend for
+        one lock. Then simulates the crash of a lock holder and measures how long the next caller waits for the lock.
         """;
 
     private static readonly TimeSpan Length = TimeSpan.FromSeconds(3);
@@ -40,11 +40,11 @@ internal static class LocksCommand
             await using GraftLocks inside = member.OpenLocks();
             await using GraftCoordination outside = Connect(nodes);
             await using GraftLocks program = outside.OpenLocks();
-            foreach ((string name, GraftLocks locks) in new[] { ("on a node", inside), ("outside", program) })
+            foreach ((string name, GraftLocks locks) in new[] { ("on a node", inside), ("on a client", program) })
             {
                 await MeasureAsync($"1 caller {name}", locks, 1, isShared: false);
-                await MeasureAsync($"64 callers {name}, each its own lock", locks, 64, isShared: false);
-                await MeasureAsync($"64 callers {name}, one lock", locks, 64, isShared: true);
+                await MeasureAsync($"64 callers {name}, separate locks", locks, 64, isShared: false);
+                await MeasureAsync($"64 callers {name}, one shared lock", locks, 64, isShared: true);
             }
 
             await MeasureDeathAsync(nodes, inside);
@@ -88,7 +88,7 @@ internal static class LocksCommand
             Enumerable.Range(0, callers).Select(caller => Task.Run(() => CountAsync(caller)))
         );
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
-        Console.WriteLine($"{what}: {counts.Sum() / seconds:N0} locks taken and given back per second");
+        Console.WriteLine($"{what}: {counts.Sum() / seconds:N0} locks acquired and released per second");
 
         async Task<int> CountAsync(int caller)
         {
@@ -116,7 +116,7 @@ internal static class LocksCommand
         long died = Stopwatch.GetTimestamp();
         await waiting;
         double seconds = Stopwatch.GetElapsedTime(died).TotalSeconds;
-        Console.WriteLine($"the lock of a program that died: taken over after {seconds:0.0} s");
+        Console.WriteLine($"lock of a crashed holder: acquired by the next caller after {seconds:0.0} s");
     }
 
     /// <summary>An empty state machine for the nodes' default group, which is never written to.</summary>

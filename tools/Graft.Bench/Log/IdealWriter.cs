@@ -11,13 +11,13 @@ internal sealed class IdealWriter : IDisposable
     private readonly RawLoop _loop;
     private readonly byte[] _bytes = new byte[8 << 20];
     private readonly object _gate = new();
-    private readonly object _tellGate = new();
+    private readonly object _notifyGate = new();
     private readonly Thread _writer;
-    private readonly Thread _teller;
+    private readonly Thread _notifier;
     private List<(LogWrite Write, ILogCompletion Completion)> _queue = [];
     private List<(LogWrite Write, ILogCompletion Completion)> _batch = [];
     private List<(LogWrite Write, ILogCompletion Completion)> _durable = [];
-    private List<(LogWrite Write, ILogCompletion Completion)> _telling = [];
+    private List<(LogWrite Write, ILogCompletion Completion)> _notifying = [];
     private bool _isStopping;
     private bool _isOver;
 
@@ -25,9 +25,9 @@ internal sealed class IdealWriter : IDisposable
     {
         _loop = loop;
         _writer = new Thread(Write) { IsBackground = true, Name = "ideal" };
-        _teller = new Thread(Tell) { IsBackground = true, Name = "ideal-teller" };
+        _notifier = new Thread(Notify) { IsBackground = true, Name = "ideal-teller" };
         _writer.Start();
-        _teller.Start();
+        _notifier.Start();
     }
 
     /// <summary>The average size of a write on disk.</summary>
@@ -55,7 +55,7 @@ internal sealed class IdealWriter : IDisposable
         }
 
         _writer.Join();
-        _teller.Join();
+        _notifier.Join();
     }
 
     private void Write()
@@ -81,31 +81,31 @@ internal sealed class IdealWriter : IDisposable
             _loop.Append(_bytes.AsSpan(0, bytes));
             Flushes++;
             Bytes += bytes;
-            lock (_tellGate)
+            lock (_notifyGate)
             {
                 _durable.AddRange(_batch);
-                Monitor.Pulse(_tellGate);
+                Monitor.Pulse(_notifyGate);
             }
 
             _batch.Clear();
         }
 
-        lock (_tellGate)
+        lock (_notifyGate)
         {
             _isOver = true;
-            Monitor.Pulse(_tellGate);
+            Monitor.Pulse(_notifyGate);
         }
     }
 
-    private void Tell()
+    private void Notify()
     {
         while (true)
         {
-            lock (_tellGate)
+            lock (_notifyGate)
             {
                 while (_durable.Count == 0 && !_isOver)
                 {
-                    Monitor.Wait(_tellGate);
+                    Monitor.Wait(_notifyGate);
                 }
 
                 if (_durable.Count == 0)
@@ -113,15 +113,15 @@ internal sealed class IdealWriter : IDisposable
                     return;
                 }
 
-                (_durable, _telling) = (_telling, _durable);
+                (_durable, _notifying) = (_notifying, _durable);
             }
 
-            foreach ((LogWrite write, ILogCompletion completion) in _telling)
+            foreach ((LogWrite write, ILogCompletion completion) in _notifying)
             {
                 completion.Durable(write, default);
             }
 
-            _telling.Clear();
+            _notifying.Clear();
         }
     }
 }

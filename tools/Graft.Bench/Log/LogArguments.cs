@@ -9,19 +9,20 @@ internal sealed record LogArguments
     internal const string Usage = """
         usage: ./bench log [options]
 
-        Measures the write-ahead log with real flushes, beside the raw limit of the same disk in the same run: a loop that
-        appends the same bytes to a file that was written before, and flushes. docs/internals/benchmarks.md explains.
+        Measures the write-ahead log with fsync enabled, and compares it with the raw limit of the same disk: a loop
+        that appends the same bytes to a preallocated file and fsyncs it. See docs/internals/benchmarks.md.
+        Defaults are in parentheses.
 
-          --dir PATH        where to write; a directory is made there and removed   (the system's temporary one)
-          --sizes LIST      bytes of payload, 16 to 65536                           (64,256,4096,65536)
-          --appenders LIST  how many append at once, 1 to 65536                     (1,16,256,4096)
-          --seconds S       measured seconds per row, 0.1 to 600, in rounds         (2)
-          --recovery MIB    size of the log that is recovered, 16 to 16384          (1024)
-          --entries N       entries whose memory is measured, in millions           (10)
-          --only PART       latency, throughput, recovery or memory                 (all of them)
-          --rival etcd      measure etcd's log beside the latency rows, round by round
+          --dir PATH        where to create the temporary data directory            (system temp directory)
+          --sizes LIST      payload sizes in bytes, 16 to 65536                     (64,256,4096,65536)
+          --appenders LIST  concurrent appenders, 1 to 65536                        (1,16,256,4096)
+          --seconds S       measurement time per row, 0.1 to 600, in 5 rounds       (2)
+          --recovery MIB    size of the log to recover, 16 to 16384                 (1024)
+          --entries N       millions of entries for the memory benchmark, 1 to 100  (10)
+          --only PART       run only latency, throughput, recovery or memory        (all)
+          --rival etcd      compare the latency with etcd's log, in interleaved rounds
           --json            print JSON instead of tables
-          --help            print this
+          --help            show this help
         """;
 
     internal static readonly string[] Parts = ["latency", "throughput", "recovery", "memory"];
@@ -82,7 +83,7 @@ internal sealed record LogArguments
     {
         if (!System.IO.Directory.Exists(value))
         {
-            error = $"--dir expects a directory that exists, and got '{value}'.";
+            error = $"--dir must be an existing directory, but was '{value}'.";
         }
 
         return value;
@@ -101,7 +102,7 @@ internal sealed record LogArguments
             )
             {
                 error =
-                    $"{option} expects numbers from {least} to {most}, and got '{value}'. Example: {option} {least}";
+                    $"{option} values must be from {least} to {most}, but got '{value}'. Example: {option} {least}";
             }
         }
 
@@ -115,7 +116,7 @@ internal sealed record LogArguments
             || seconds is not (>= 0.1 and <= 600)
         )
         {
-            error = $"--seconds expects a number from 0.1 to 600, and got '{value}'. Example: --seconds 5";
+            error = $"--seconds must be a number from 0.1 to 600, but was '{value}'. Example: --seconds 5";
         }
 
         return seconds;
@@ -126,7 +127,7 @@ internal sealed record LogArguments
         if (!Parts.Contains(value, StringComparer.Ordinal))
         {
             error =
-                $"--only expects {string.Join(", ", Parts[..^1])} or {Parts[^1]}, and got '{value}'. Leave it out to run all.";
+                $"--only must be {string.Join(", ", Parts[..^1])} or {Parts[^1]}, but was '{value}'. Omit it to run all parts.";
         }
 
         return value;
@@ -136,7 +137,7 @@ internal sealed record LogArguments
     {
         if (value != "etcd")
         {
-            error = $"--rival expects etcd, the only rival that is set up here, and got '{value}'.";
+            error = $"--rival must be etcd, but was '{value}'.";
         }
 
         return true;
@@ -144,7 +145,7 @@ internal sealed record LogArguments
 
     private static LogArguments Unknown(LogArguments arguments, string option, ref string? error)
     {
-        error = $"Expected an option of ./bench log and got '{option}'. The options are listed below.";
+        error = $"Unknown option '{option}' for ./bench log. The options are listed below.";
         return arguments;
     }
 }

@@ -177,7 +177,7 @@ internal static class LogBenchmarks
             scanned = again.Recovery.BytesScanned;
             if (again.LastOf(new GroupId(1)).Index.Value != (ulong)entries)
             {
-                throw new BenchmarkFailedException("The log that was recovered isn't the one that was written.");
+                throw new BenchmarkFailedException("The recovered log doesn't end at the last entry that was written.");
             }
 
             again.Close();

@@ -9,17 +9,17 @@ internal static class LogReportText
     internal static string Of(LogReport report)
     {
         var text = new StringBuilder();
-        Line(text, $"{report.Machine}, {report.Disk}. Raw and own in turns, in the same run.");
+        Line(text, $"{report.Machine}, {report.Disk}. The raw disk and the log are measured in interleaved rounds.");
         if (report.Latency.Count > 0)
         {
             Line(text, $"");
             Line(
                 text,
-                $"One appender, medians in µs. Raw: as many bytes into a file written before, and a flush. Other thread: one entry"
+                $"One appender, median latency in µs. Raw: write and fsync of as many bytes in a preallocated file. Cross-thread: always one entry"
             );
             Line(
                 text,
-                $"  payload  entries  on disk    raw    own  ratio   wake-up  other thread  1.15 raw + 2 wake-ups{(report.Rival is null ? "" : "  rival  rival/own")}"
+                $"  payload  entries  on disk    raw    log  ratio   wake-up  cross-thread  1.15 raw + 2 wake-ups{(report.Rival is null ? "" : "  rival  rival/log")}"
             );
             foreach (LogReport.LatencyRow row in report.Latency)
             {
@@ -40,11 +40,11 @@ internal static class LogReportText
             Line(text, $"");
             Line(
                 text,
-                $"Many appenders, each in a group of its own. Raw: as many bytes for each flush; busy: the same beside a busy core; one: a payload alone"
+                $"Concurrent appenders, one group each. Raw disk fsync rates: raw, with as many bytes per fsync; busy, the same while another core is busy; one, with a single payload"
             );
             Line(
                 text,
-                $"  appenders  payload  told by    entries/s  entries/flush  bytes/flush  flushes/s  raw/s  ratio  CPU µs/entry  busy/s  one/s"
+                $"  appenders  payload  variant    entries/s  entries/fsync  bytes/fsync   fsyncs/s  raw/s  ratio  CPU µs/entry  busy/s  one/s"
             );
             foreach (LogReport.ThroughputRow row in report.Throughput)
             {

@@ -43,7 +43,7 @@ internal sealed class OwnThread(WriteAheadLog log, byte[] payload, int batch)
         FlushToken token = log.Flush();
         if (!token.Covers(_write))
         {
-            throw new BenchmarkFailedException("A write was acknowledged that isn't durable.");
+            throw new BenchmarkFailedException("A write was acknowledged before it was durable.");
         }
 
         BatchBytes = (batch * (64 + ((payload.Length + 7) & ~7))) + 64 + 112;

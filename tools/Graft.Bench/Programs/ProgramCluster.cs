@@ -14,7 +14,7 @@ internal sealed class ProgramCluster : IMeasuredCluster
 {
     private const int Nodes = 3;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly List<ServerChild> _processes = [];
     private TcpClient? _link;
@@ -24,7 +24,7 @@ internal sealed class ProgramCluster : IMeasuredCluster
     /// <param name="synchronous">The value of SQLite's <c>synchronous</c> pragma.</param>
     /// <param name="isReplicated">Whether the application runs under <c>graft run</c>.</param>
     internal static ClusterSide Side(string synchronous, bool isReplicated) =>
-        new($"{(isReplicated ? "under graft run" : "alone")}, {synchronous}", (root, stop) =>
+        new($"{(isReplicated ? "under graft run" : "standalone")}, {synchronous}", (root, stop) =>
             StartAsync(synchronous, isReplicated, root, stop)
         );
 
@@ -66,10 +66,10 @@ internal sealed class ProgramCluster : IMeasuredCluster
             {
                 string home = Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName;
                 string file = Path.Join(home, "bench.db");
-                string[] writer = [Beside("Graft.Bench.dll"), FileWriter.Verb, file, synchronous, port];
+                string[] writer = [PathOf("Graft.Bench.dll"), FileWriter.Verb, file, synchronous, port];
                 string[] node =
                 [
-                    Beside("Graft.Cli.dll"),
+                    PathOf("Graft.Cli.dll"),
                     "run",
                     address,
                     "-c",
@@ -87,16 +87,16 @@ internal sealed class ProgramCluster : IMeasuredCluster
                 cluster._processes.Add(ServerChild.Start("dotnet", isReplicated ? [.. node, .. writer] : writer));
             }
 
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            patience.CancelAfter(Patience);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(Timeout);
             try
             {
-                cluster._link = await listener.AcceptTcpClientAsync(patience.Token);
+                cluster._link = await listener.AcceptTcpClientAsync(timeout.Token);
             }
             catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
             {
                 cluster._processes.ForEach(static process => process.ExpectRunning());
-                throw new IOException($"The program hasn't started after {Patience.TotalSeconds:0} s.", late);
+                throw new IOException($"The application didn't start within {Timeout.TotalSeconds:0} s.", late);
             }
 
             return cluster;
@@ -108,5 +108,5 @@ internal sealed class ProgramCluster : IMeasuredCluster
         }
     }
 
-    private static string Beside(string name) => Path.Join(AppContext.BaseDirectory, name);
+    private static string PathOf(string name) => Path.Join(AppContext.BaseDirectory, name);
 }

@@ -15,9 +15,10 @@ internal static class StrangersCommand
     private const string Usage = """
         usage: ./bench strangers [PAIRS]
 
-        Starts a node that asks for logins, and measures one user's writes beside a hundred clients without a login.
-        Those send slow heads, slow and long bodies, wrong passwords and nonsense. They are silent in every other half
-        second, and 50 such pairs are compared. It fails if the user gets an error.
+        Starts a node that requires authentication, and measures one user's write latency while 100 unauthenticated
+        clients send slow headers, slow and oversized bodies, wrong passwords and garbage. Those clients alternate
+        between idle and active phases of half a second, and PAIRS pairs of phases are compared (default: 50). The
+        benchmark fails if the user gets an error.
         """;
 
     private const int Strangers = 100;
@@ -118,9 +119,9 @@ internal static class StrangersCommand
         await over.CancelAsync();
         await Task.WhenAll(visiting);
         double ratio = Median.Of(beside.Zip(alone, static (with, without) => with / without));
-        Console.WriteLine($"a write alone: {Median.Of(alone):0.00} ms, beside strangers: {Median.Of(beside):0.00} ms");
-        Console.WriteLine($"{Strangers} of them have connected {all.Sum(static stranger => stranger.Visits)} times");
-        Console.WriteLine($"{ratio - 1:+0 %;-0 %} in the median of {pairs} pairs, and no error");
+        Console.WriteLine($"write latency: {Median.Of(alone):0.00} ms alone, {Median.Of(beside):0.00} ms with unauthenticated clients");
+        Console.WriteLine($"{Strangers} unauthenticated clients connected {all.Sum(static stranger => stranger.Visits)} times");
+        Console.WriteLine($"latency change: {ratio - 1:+0 %;-0 %} (median of {pairs} pairs), no errors");
         return BenchCommand.Success;
     }
 

@@ -35,42 +35,42 @@ internal static class ClientLoop
             client.Start();
         }
 
-        var answered = new List<Socket>();
+        var readable = new List<Socket>();
         while (clients.Count > 0)
         {
-            answered.Clear();
-            TimeSpan patience = HttpCaller.Patience;
+            readable.Clear();
+            TimeSpan timeout = HttpCaller.Patience;
             foreach ((Socket socket, LoopClient client) in clients)
             {
                 TimeSpan pause = client.SendIfDue();
                 if (pause == default)
                 {
-                    answered.Add(socket);
+                    readable.Add(socket);
                 }
                 else
                 {
-                    patience = pause < patience ? pause : patience;
+                    timeout = pause < timeout ? pause : timeout;
                 }
             }
 
-            if (answered.Count == 0)
+            if (readable.Count == 0)
             {
-                Thread.Sleep(patience);
+                Thread.Sleep(timeout);
                 continue;
             }
 
-            bool isPausing = answered.Count < clients.Count;
+            bool isPausing = readable.Count < clients.Count;
             if (clients.Count > 1)
             {
-                Socket.Select(answered, null, null, patience);
+                Socket.Select(readable, null, null, timeout);
             }
 
-            if (answered.Count == 0 && !isPausing)
+            if (readable.Count == 0 && !isPausing)
             {
-                throw new BenchmarkFailedException($"No answer came for {patience.TotalSeconds:0} s.");
+                throw new BenchmarkFailedException($"The server sent no response for {timeout.TotalSeconds:0} s.");
             }
 
-            foreach (Socket socket in answered)
+            foreach (Socket socket in readable)
             {
                 if (!clients[socket].Receive())
                 {

@@ -43,7 +43,7 @@ internal sealed class FamilyScript : TransactionScript
                 return last == _firstChild
                     ? null
                     : throw new BenchmarkFailedException(
-                        $"The first child of {_parent} was inserted as {_firstChild} and read as {last}."
+                        $"The first child of parent {_parent} was inserted with ID {_firstChild}, but read back with ID {last}."
                     );
         }
     }

@@ -30,7 +30,7 @@ internal sealed class TransactionClient(
     private const int Conflict = 409;
 
     private string _name = "";
-    private TransactionTally.Request _asked;
+    private TransactionTally.Request _pendingRequest;
     private ScriptStatement _statement;
     private int _step;
     private bool _isFirstTry;
@@ -43,10 +43,10 @@ internal sealed class TransactionClient(
         bool isMeasured = window.IsMeasured;
         if (isMeasured)
         {
-            tally.Note(_asked, ticks);
+            tally.Note(_pendingRequest, ticks);
         }
 
-        switch (_asked, status)
+        switch (_pendingRequest, status)
         {
             case (TransactionTally.Request.Begin, Created):
                 _name = $"?tx={ReadName("\"transaction\":\""u8, (byte)'"')}";
@@ -95,7 +95,7 @@ internal sealed class TransactionClient(
             return Execute(last: 0);
         }
 
-        _asked = TransactionTally.Request.Begin;
+        _pendingRequest = TransactionTally.Request.Begin;
         Send("/api/v1/transactions", "");
         return true;
     }
@@ -109,12 +109,12 @@ internal sealed class TransactionClient(
                 return End();
             }
 
-            _asked = TransactionTally.Request.Commit;
+            _pendingRequest = TransactionTally.Request.Commit;
             Send($"/api/v1/transactions/commit{_name}", "");
             return true;
         }
 
-        (_asked, _statement) = (TransactionTally.Request.Statement, statement);
+        (_pendingRequest, _statement) = (TransactionTally.Request.Statement, statement);
         var body = new StringBuilder("[[\"").Append(statement.Sql).Append('"');
         foreach (long value in statement.Values)
         {

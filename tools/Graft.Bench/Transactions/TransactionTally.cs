@@ -59,7 +59,7 @@ internal sealed class TransactionTally
     {
         double[] whole = Milliseconds(_whole);
         return whole.Length == 0
-            ? throw new BenchmarkFailedException("Not a single transaction was committed.")
+            ? throw new BenchmarkFailedException("No transaction committed during the measurement.")
             : new TransactionFigures(
                 whole.Length / seconds,
                 (double)_firstTries / whole.Length,

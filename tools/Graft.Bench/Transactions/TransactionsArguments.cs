@@ -10,27 +10,26 @@ internal sealed record TransactionsArguments
     internal const string Usage = """
         usage: ./bench transactions [options]
 
-        Measures transactions that stay open between their requests, on three servers with real flushes. Each client
-        calls the leader over HTTP. A transaction reads the number of a row and writes the next one. After a conflict
-        it's run again at once. The same statements run in turns on a local SQLite file, between BEGIN IMMEDIATE and
-        COMMIT. docs/internals/benchmarks.md explains.
+        Measures interactive transactions on three servers with fsync enabled. Each client calls the leader over HTTP.
+        A transaction reads a row's counter and increments it, and is retried immediately after a conflict. In
+        interleaved rounds, the same statements run on a local SQLite file, between BEGIN IMMEDIATE and COMMIT.
+        See docs/internals/benchmarks.md. Defaults are in parentheses.
 
-          --clients N,…   how many have a transaction at once, each 1 to 250        (1,16,64; with --insert 20)
-          --rows N        among how many rows the clients choose                    (1000)
-          --insert        insert a parent and three children with generated ids instead, and read them back; plain
-                          writes of other clients are measured alone, beside these transactions, and beside the same
-                          statements as single requests, in turns
-          --join          begin each transaction with its first statement, and commit it with its last
-          --writers N     with --insert: how many clients write plainly, 0 to 250   (4)
-          --pause MS      how long a client waits before each request of a transaction, as a program does that
-                          thinks or calls others, 0 to 10000                        (0; with --insert 100)
-          --rival graft=PATH  without --insert: also another build of ours, in turns; PATH is its Graft.Cli.dll
-          --seconds S     measured seconds, 0.1 to 600                              (3)
-          --rounds N      how many of each, 1 to 99                                 (3)
-          --dir PATH      where the data lies, in a directory that is made there and removed
-                          (the system's temporary one)
+          --clients N,…   concurrent transactions, 1 to 250 for each value          (1,16,64; with --insert 20)
+          --rows N        number of rows that the clients choose from               (1000)
+          --insert        insert a parent and three children with generated IDs instead, and read them back. Also
+                          measures plain writes by other clients: alone, during these transactions, and while the same
+                          statements run as autocommit requests
+          --join          send the begin with the first statement and the commit with the last
+          --writers N     with --insert: clients that send plain writes, 0 to 250   (4)
+          --pause MS      delay before each request of a transaction, to simulate
+                          an application's think time, 0 to 10000                   (0; with --insert 100)
+          --rival graft=PATH  without --insert: compare with another build of Graft; PATH is its Graft.Cli.dll
+          --seconds S     measurement time per round, 0.1 to 600                    (3)
+          --rounds N      number of rounds, 1 to 99                                 (3)
+          --dir PATH      where to create the temporary data directory              (system temp directory)
           --json          print JSON instead of text
-          --help          print this
+          --help          show this help
         """;
 
     // A node allows 500 open transactions, and half of that for one user at one address.
@@ -88,8 +87,8 @@ internal sealed record TransactionsArguments
             else
             {
                 error = Usage.Contains($"  {option} ", StringComparison.Ordinal)
-                    ? $"'{value}' is no value of {option}. The options are listed below."
-                    : $"Expected an option of ./bench transactions and got '{option}'. The options are listed below.";
+                    ? $"Invalid value '{value}' for {option}. The options are listed below."
+                    : $"Unknown option '{option}' for ./bench transactions. The options are listed below.";
             }
         }
 

@@ -20,11 +20,11 @@ internal sealed record TransactionsReport(
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"{What}; {Rounds} rounds of {Seconds:0.0} s of each in turns; the median round"
+            $"{What}; median of {Rounds} interleaved rounds of {Seconds:0.0} s"
         );
         text.AppendLine();
-        text.Append("clients  where        commits/s  first try  conflicts/s   p50 ms   p99 ms  longest");
-        text.AppendLine("   begin, statement, commit ms  processor ms");
+        text.Append("clients  variant      commits/s  first try  conflicts/s   p50 ms   p99 ms   max ms");
+        text.AppendLine("   begin, statement, commit ms        CPU ms");
         foreach (Row row in Rows)
         {
             Append(row.Clients, "3 nodes", row.Own);
@@ -40,15 +40,15 @@ internal sealed record TransactionsReport(
 
             if (row.Single is { } single)
             {
-                Append(row.Clients, "requests", single);
+                Append(row.Clients, "autocommit", single);
             }
 
             if (row.Plain is { } plain)
             {
                 text.Append(CultureInfo.InvariantCulture, $"plain writes: {plain.Alone:N0}/s alone, ");
-                text.Append(CultureInfo.InvariantCulture, $"{plain.Beside:N0}/s beside these transactions ");
+                text.Append(CultureInfo.InvariantCulture, $"{plain.Beside:N0}/s during these transactions ");
                 text.Append(CultureInfo.InvariantCulture, $"({plain.Ratio - 1:+0.0 %;-0.0 %}), ");
-                text.AppendLine(CultureInfo.InvariantCulture, $"{plain.BesideRequests:N0}/s beside the requests");
+                text.AppendLine(CultureInfo.InvariantCulture, $"{plain.BesideRequests:N0}/s during the autocommit run");
             }
         }
 

@@ -9,12 +9,13 @@ internal sealed record WireArguments
     internal const string Usage = """
         usage: ./bench wire [options]
 
-        Measures the frames between nodes alone: messages are encoded into a link's buffer, sealed with their checksums, verified
-        and decoded again, in one thread and without a network. docs/internals/benchmarks.md explains.
+        Measures the encoding of messages between nodes, on one thread and with no network. Messages are encoded into
+        a link's buffer, checksummed, verified and decoded. See docs/internals/benchmarks.md. Defaults are in
+        parentheses.
 
-          --seconds S      measured seconds per row, 0.05 to 600, in 5 rounds  (1)
+          --seconds S      measurement time per row, 0.05 to 600, in 5 rounds  (1)
           --json           print JSON instead of a table
-          --help           print this
+          --help           show this help
         """;
 
     internal double Seconds { get; private init; } = 1;
@@ -39,7 +40,7 @@ internal sealed record WireArguments
             }
             else if (option != "--seconds")
             {
-                error = $"Expected an option of ./bench wire and got '{option}'. The options are listed below.";
+                error = $"Unknown option '{option}' for ./bench wire. The options are listed below.";
             }
             else if (
                 args.Length < 2
@@ -52,7 +53,7 @@ internal sealed record WireArguments
                 || seconds is not (>= 0.05 and <= 600)
             )
             {
-                error = "--seconds expects a number from 0.05 to 600. Example: --seconds 2.5";
+                error = "--seconds must be a number from 0.05 to 600. Example: --seconds 2.5";
             }
             else
             {

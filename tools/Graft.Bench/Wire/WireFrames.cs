@@ -26,7 +26,7 @@ internal static class WireFrames
     {
         if (!holds)
         {
-            throw new BenchmarkFailedException("A message did not come out of its frame as it went in.");
+            throw new BenchmarkFailedException("A message failed the round trip through encoding and decoding.");
         }
     }
 }

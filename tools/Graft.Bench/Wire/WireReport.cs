@@ -15,7 +15,7 @@ internal sealed record WireReport(IReadOnlyList<WireReport.Row> Rows)
 
     internal string ToText()
     {
-        var text = new StringBuilder("Messages encoded, sealed, verified and decoded, in one thread\n");
+        var text = new StringBuilder("Messages encoded, checksummed, verified and decoded on one thread\n");
         text.AppendLine("  message                 messages/s   ns each   bytes on the wire   B allocated");
         foreach (Row row in Rows)
         {

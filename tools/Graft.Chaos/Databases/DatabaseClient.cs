@@ -33,9 +33,9 @@ internal sealed class DatabaseClient(
 
     /// <summary>Retries a read until it succeeds.</summary>
     /// <returns>The read, or null on timeout.</returns>
-    internal async Task<Operation?> InsistAsync(string kind, string key, string sql, CancellationToken patience)
+    internal async Task<Operation?> InsistAsync(string kind, string key, string sql, CancellationToken timeout)
     {
-        while (!patience.IsCancellationRequested)
+        while (!timeout.IsCancellationRequested)
         {
             if (await ReadAsync(kind, key, sql) is { Outcome: Operation.Ok } read)
             {

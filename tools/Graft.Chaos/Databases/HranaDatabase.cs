@@ -39,7 +39,7 @@ internal sealed class HranaDatabase(NodeChoice nodes, HttpClient http) : IDataba
             if (result.GetProperty("type").GetString() == "error")
             {
                 JsonElement error = result.GetProperty("error");
-                string code = error.TryGetProperty("code", out JsonElement said) ? said.GetString() ?? "" : "";
+                string code = error.TryGetProperty("code", out JsonElement codeElement) ? codeElement.GetString() ?? "" : "";
                 return Answer.Not(code == "OUTCOME_UNKNOWN", $"{code} {error.GetProperty("message").GetString()}");
             }
 
@@ -50,9 +50,9 @@ internal sealed class HranaDatabase(NodeChoice nodes, HttpClient http) : IDataba
                     : []
             );
         }
-        catch (HttpRequestException gone)
+        catch (HttpRequestException exception)
         {
-            return Answer.Not(gone.HttpRequestError != HttpRequestError.ConnectionError, gone.Message);
+            return Answer.Not(exception.HttpRequestError != HttpRequestError.ConnectionError, exception.Message);
         }
         catch (Exception late) when (late is TaskCanceledException or IOException)
         {

@@ -52,9 +52,9 @@ internal sealed class HttpDatabase(NodeChoice nodes, HttpClient http, bool isQue
                     : []
             );
         }
-        catch (HttpRequestException gone)
+        catch (HttpRequestException exception)
         {
-            return Answer.Not(gone.HttpRequestError != HttpRequestError.ConnectionError, gone.Message);
+            return Answer.Not(exception.HttpRequestError != HttpRequestError.ConnectionError, exception.Message);
         }
         catch (Exception late) when (late is TaskCanceledException or IOException)
         {

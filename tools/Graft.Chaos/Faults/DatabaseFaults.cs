@@ -66,12 +66,12 @@ internal sealed class DatabaseFaults(
 
         Console.WriteLine(
             _small is null
-                ? "  no disk is filled: that needs namespaces"
-                : $"  the disk of machine {victim.Number} is small"
+                ? "  skipping 'disk full' faults: they require namespaces"
+                : $"  machine {victim.Number} has a small disk, for 'disk full' faults"
         );
         if (_clocks is null)
         {
-            Console.WriteLine("  no clock is wrong: that needs a C compiler, as 'cc'");
+            Console.WriteLine("  skipping 'clock wrong' faults: they require a C compiler ('cc')");
         }
     }
 
@@ -99,6 +99,6 @@ internal sealed class DatabaseFaults(
         Machine victim = machines[random.Next(0, machines.Count - 1)];
         timeline.Begin(drawn.Name, $"machine {victim.Number}");
         await drawn.Make(victim, random.Fork(), cancellation);
-        timeline.Add($"{drawn.Name}: machine {victim.Number} is mended");
+        timeline.Add($"{drawn.Name}: ended on machine {victim.Number}");
     }
 }

@@ -10,8 +10,8 @@ namespace Graft.Chaos;
 internal sealed class FailingFlushes(Findings findings)
 {
     // A node without a quorum writes nothing, so an fsync may never happen.
-    private static readonly TimeSpan FlushPatience = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan EndPatience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Whether strace, which injects the system call errors, is installed.</summary>
@@ -50,7 +50,7 @@ internal sealed class FailingFlushes(Findings findings)
             // strace exits when the node does.
             long start = Stopwatch.GetTimestamp();
             while (
-                !tracer.HasExited && Stopwatch.GetElapsedTime(start) < (HasFailed(trace) ? EndPatience : FlushPatience)
+                !tracer.HasExited && Stopwatch.GetElapsedTime(start) < (HasFailed(trace) ? ExitTimeout : FlushTimeout)
             )
             {
                 await Task.Delay(Pause, cancellation);
@@ -58,7 +58,7 @@ internal sealed class FailingFlushes(Findings findings)
 
             if (FindNode(machine) == node && HasFailed(trace))
             {
-                findings.Add($"machine {machine.Number}: a flush of the log has failed, and the node goes on");
+                findings.Add($"machine {machine.Number}: an fsync of the log failed, but the node kept running");
             }
 
             tracer.Kill();

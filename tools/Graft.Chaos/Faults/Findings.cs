@@ -17,19 +17,19 @@ internal sealed class Findings(Timeline timeline)
         }
     }
 
-    internal void Add(string what)
+    internal void Add(string violation)
     {
         lock (_gate)
         {
-            if (_all.Contains(what))
+            if (_all.Contains(violation))
             {
                 return;
             }
 
-            _all.Add(what);
+            _all.Add(violation);
         }
 
-        timeline.Add($"WRONG {what}");
-        Console.WriteLine($"  WRONG: {what}");
+        timeline.Add($"VIOLATION {violation}");
+        Console.WriteLine($"  VIOLATION: {violation}");
     }
 }

@@ -25,24 +25,24 @@ internal sealed class GuestMember(Machine machine, ClusterCommands commands, Fin
         await Task.Delay(random.Next(TimeSpan.Zero, LongestStay), cancellation);
         string address = machine.Arguments[1];
         bool mayBeOut = false;
-        string? wrong = await ClusterCommands.InsistAsync(
+        string? error = await ClusterCommands.InsistAsync(
             async () =>
             {
-                (int code, string said) = await commands.TypeAsync(cancellation, "stop", address);
-                bool isOut = code == 0 || (mayBeOut && said.Contains("is no member", StringComparison.Ordinal));
+                (int code, string output) = await commands.TypeAsync(cancellation, "stop", address);
+                bool isOut = code == 0 || (mayBeOut && output.Contains("is no member", StringComparison.Ordinal));
                 mayBeOut |= code == Unknown;
 
                 // On a slow disk the node may need a restart. A removed node exits, so ignore the result.
                 machine.FindEnd();
-                return isOut ? null : said;
+                return isOut ? null : output;
             },
             cancellation
         );
         machine.KillAll();
         Directory.Delete(machine.Data, recursive: true);
-        if (wrong is not null)
+        if (error is not null)
         {
-            findings.Add($"{address} can't leave the cluster {wrong}");
+            findings.Add($"{address} still couldn't leave the cluster {error}");
         }
     }
 }

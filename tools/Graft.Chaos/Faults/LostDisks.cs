@@ -11,7 +11,7 @@ namespace Graft.Chaos;
 /// <param name="findings">Collects violations.</param>
 internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOnlyList<string> nodes, Findings findings)
 {
-    private static readonly TimeSpan RefusalPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RefusalTimeout = TimeSpan.FromMinutes(5);
 
     // How long the node runs after its data is copied, so that the other nodes learn of newer state.
     private static readonly TimeSpan CopyAge = TimeSpan.FromSeconds(5);
@@ -46,7 +46,7 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                 await File.WriteAllBytesAsync(file, bytes, cancellation);
                 await File.AppendAllTextAsync(
                     machine.Log,
-                    $"byte {place} of {written} in {file} is changed\n",
+                    $"corrupted byte {place} of {written} in {file}\n",
                     cancellation
                 );
             }
@@ -73,21 +73,21 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
             Empty(machine.Data);
             await ShortCommand.RunAsync("cp", ["-a", $"{copy}/.", machine.Data]);
             Directory.Delete(copy, recursive: true);
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            patience.CancelAfter(RefusalPatience);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(RefusalTimeout);
             try
             {
-                (int code, string said) = await machine.TypeAsync(machine.Arguments, patience.Token);
-                if (code == 0 || !said.Contains("is older than what", StringComparison.Ordinal))
+                (int code, string output) = await machine.TypeAsync(machine.Arguments, timeout.Token);
+                if (code == 0 || !output.Contains("is older than what", StringComparison.Ordinal))
                 {
                     findings.Add(
-                        $"machine {machine.Number} has an old copy of its data, and ended with {code}: {said}"
+                        $"machine {machine.Number} should have rejected an old copy of its data as outdated, but exited with status {code}: {output}"
                     );
                 }
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
-                findings.Add($"machine {machine.Number} has started with an old copy of its data");
+                findings.Add($"machine {machine.Number} started with an old copy of its data instead of rejecting it");
                 machine.KillAll();
             }
 
@@ -126,18 +126,18 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                     (_, string status) = await _commands.TypeAsync(cancellation, "status");
                     if (RemoveCommand().Match(status) is not { Success: true } command)
                     {
-                        return isTried ? null : $"machine {machine.Number} has no disk, and isn't replaced: {status}";
+                        return isTried ? null : $"machine {machine.Number} lost its disk and hasn't been replaced: {status}";
                     }
 
                     isTried = true;
-                    (int code, string said) = await _commands.TypeAsync(
+                    (int code, string output) = await _commands.TypeAsync(
                         cancellation,
                         "member",
                         "remove",
                         command.Groups["node"].Value,
                         "--yes"
                     );
-                    return code == 0 ? null : said;
+                    return code == 0 ? null : output;
                 },
                 cancellation
             )
@@ -151,11 +151,11 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
         return Directory.Exists(log) ? Directory.EnumerateFiles(log, "*.log").Max(StringComparer.Ordinal) : null;
     }
 
-    private void Note(string? wrong)
+    private void Note(string? error)
     {
-        if (wrong is not null)
+        if (error is not null)
         {
-            findings.Add($"a machine that has lost data isn't back {wrong}");
+            findings.Add($"a machine that lost data still hadn't recovered {error}");
         }
     }
 

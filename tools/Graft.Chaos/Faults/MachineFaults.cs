@@ -68,7 +68,7 @@ internal sealed class MachineFaults(
         {
             timeline.Begin(drawn.Name, $"machine {victim.Number}");
             await drawn.Make(victim, own, cancellation);
-            timeline.Add($"{drawn.Name}: machine {victim.Number} is mended");
+            timeline.Add($"{drawn.Name}: ended on machine {victim.Number}");
         }
         finally
         {
@@ -93,7 +93,7 @@ internal sealed class MachineFaults(
         }
 
         await network.HealAsync();
-        timeline.Add("all is mended");
+        timeline.Add("all faults cleared");
     }
 
     private Fault? Draw(SeededRandom random)
@@ -224,7 +224,7 @@ internal sealed class MachineFaults(
     private async Task HandOverAsync(Machine machine, SeededRandom random, CancellationToken cancellation)
     {
         Machine from = machines[random.Next(0, machines.Count - 1)];
-        using Process typed = from.Launch([
+        using Process command = from.Launch([
             .. Machine.Graft,
             "leader",
             AddressOf(machine),
@@ -233,14 +233,14 @@ internal sealed class MachineFaults(
             "--timeout",
             "20s",
         ]);
-        await typed.WaitForExitAsync(cancellation);
-        timeline.Add($"graft leader {AddressOf(machine)} ended with {typed.ExitCode}");
+        await command.WaitForExitAsync(cancellation);
+        timeline.Add($"graft leader {AddressOf(machine)} exited with status {command.ExitCode}");
     }
 
     // Half of the time, kill the node during the snapshot.
     private async Task SnapshotAsync(Machine machine, SeededRandom random, CancellationToken cancellation)
     {
-        using Process typed = machine.Launch([
+        using Process command = machine.Launch([
             .. Machine.Graft,
             "snapshot",
             "now",
@@ -255,8 +255,8 @@ internal sealed class MachineFaults(
             await KillNodeAsync(machine, random, cancellation);
         }
 
-        await typed.WaitForExitAsync(cancellation);
-        timeline.Add($"graft snapshot now -c {AddressOf(machine)} ended with {typed.ExitCode}");
+        await command.WaitForExitAsync(cancellation);
+        timeline.Add($"graft snapshot now -c {AddressOf(machine)} exited with status {command.ExitCode}");
     }
 
     private string AddressOf(Machine machine) => network.Find(machine.Number, ClusterPorts.Node).ToString();

@@ -26,10 +26,10 @@ internal sealed class RestoredBackups(Machine machine, ClusterCommands commands,
         {
             if (
                 await ClusterCommands.InsistAsync(() => RestoreAsync(file, begin, end, cancellation), cancellation) is
-                { } wrong
+                { } error
             )
             {
-                findings.Add($"a backup can't be restored {wrong}");
+                findings.Add($"a backup still couldn't be restored {error}");
             }
 
             File.Delete(file);
@@ -52,21 +52,21 @@ internal sealed class RestoredBackups(Machine machine, ClusterCommands commands,
             return ended;
         }
 
-        (int code, string said) = await _there.TypeAsync(cancellation, "restore", file, "--yes", "--no-safety-copy");
+        (int code, string output) = await _there.TypeAsync(cancellation, "restore", file, "--yes", "--no-safety-copy");
         if (code != 0)
         {
-            return said;
+            return output;
         }
 
         foreach ((string kind, string key, string sql) in DatabaseSchema.Whole)
         {
-            (code, said) = await _there.TypeAsync(cancellation, "query", sql, "--csv", "--no-header", "--quiet");
+            (code, output) = await _there.TypeAsync(cancellation, "query", sql, "--csv", "--no-header", "--quiet");
             if (code != 0)
             {
-                return said;
+                return output;
             }
 
-            var found = Answer.Found(said.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+            var found = Answer.Found(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
 
             history.Add(
                 new Operation

@@ -19,7 +19,7 @@ internal sealed class RollingRestart(IReadOnlyList<Machine> machines, ClusterCom
             machine.Start();
             if (await commands.WaitUntilUpAsync(cancellation) is { } late)
             {
-                findings.Add($"machine {machine.Number} isn't back {late}");
+                findings.Add($"machine {machine.Number} was restarted, but the cluster is still unhealthy {late}");
                 return;
             }
         }

@@ -26,7 +26,7 @@ internal sealed class WrongClocks
             await ShortCommand.RunAsync("cc", ["-O2", "-shared", "-fPIC", "-o", library, source]);
             return new WrongClocks(library);
         }
-        catch (Exception none) when (none is Win32Exception or IOException)
+        catch (Exception exception) when (exception is Win32Exception or IOException)
         {
             return null;
         }

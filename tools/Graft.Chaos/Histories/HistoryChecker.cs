@@ -17,7 +17,7 @@ internal static class HistoryChecker
                     "add" or "elements" => SetChecker.Check([.. operations]),
                     "take" => LockChecker.Check([.. operations]),
                     "balances" => SumChecker.Check([.. operations]),
-                    var other => [$"there's no operation '{other}'"],
+                    var other => [$"unknown operation kind '{other}'"],
                 }
             );
 

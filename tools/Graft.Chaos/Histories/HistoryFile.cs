@@ -46,7 +46,7 @@ internal sealed class HistoryFile
             }
         }
 
-        return calls.Count > 0 ? calls : throw new FormatException("it has no calls");
+        return calls.Count > 0 ? calls : throw new FormatException("the file contains no operations");
     }
 
     private static Operation Parse(string line)
@@ -68,9 +68,8 @@ internal sealed class HistoryFile
         {
             throw new FormatException(
                 wrong.Path is null
-                    ? "it isn't complete JSON"
-                    : $"{wrong.Path} has the wrong type: value, begin and end are whole numbers, result is a list of "
-                        + "them, and the others are texts",
+                    ? "the line is not valid JSON"
+                    : $"{wrong.Path} has the wrong type: value, begin and end must be integers, result must be an array of integers, and the other fields must be strings",
                 wrong
             );
         }
@@ -80,27 +79,27 @@ internal sealed class HistoryFile
     {
         if (!Types.TryGetValue(call.Kind, out string? type))
         {
-            throw new FormatException($"the kind is '{call.Kind}'; expected one of {string.Join(", ", Types.Keys)}");
+            throw new FormatException($"unknown kind '{call.Kind}'; expected one of {string.Join(", ", Types.Keys)}");
         }
 
         _typesOfKeys.TryAdd(call.Key, type);
-        string? why = call switch
+        string? problem = call switch
         {
             _ when _typesOfKeys[call.Key] != type =>
-                $"{call.Kind} is for a {type}, but '{call.Key}' is a {_typesOfKeys[call.Key]}",
+                $"{call.Kind} requires a {type}, but '{call.Key}' is a {_typesOfKeys[call.Key]}",
             { Outcome: not (Operation.Ok or Operation.Failed or Operation.Unknown) } =>
-                $"the outcome is '{call.Outcome}'; expected ok, failed or unknown",
-            _ when call.End < call.Begin => "the call ends before it begins",
-            { Kind: "write" or "append" or "add", Value: null } => $"{call.Kind} needs a value",
-            { Kind: "write", Value: 0 } => "the value 0 stands for a register that wasn't written; use another one",
+                $"unknown outcome '{call.Outcome}'; expected ok, failed or unknown",
+            _ when call.End < call.Begin => "the operation ends before it begins",
+            { Kind: "write" or "append" or "add", Value: null } => $"{call.Kind} requires a value",
+            { Kind: "write", Value: 0 } => "the value 0 is reserved for an unwritten register; use another value",
             { Kind: "write" or "append" } when !_written.Add((call.Key, call.Value)) =>
-                $"{call.Value} was written to '{call.Key}' before; each write needs another value",
+                $"{call.Value} was already written to '{call.Key}'; each write must have a unique value",
             { Kind: "items" or "elements" or "balances" or "take", Outcome: Operation.Ok, Result: null } =>
-                $"{call.Kind} needs a result",
+                $"{call.Kind} requires a result",
             { Kind: "read", Result.Count: > 1 } or { Kind: "take", Result.Count: not 1 } =>
                 $"the result of {call.Kind} has {call.Result.Count} numbers; expected one",
             _ => null,
         };
-        return why is null ? call : throw new FormatException(why);
+        return problem is null ? call : throw new FormatException(problem);
     }
 }

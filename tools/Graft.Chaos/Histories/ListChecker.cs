@@ -15,19 +15,19 @@ internal static class ListChecker
         {
             if (!appends.TryGetValue(value, out Operation? append) || append.Outcome == Operation.Failed)
             {
-                yield return $"list {operations[0].Key} has {value}, which wasn't appended";
+                yield return $"list {operations[0].Key} contains {value}, which was never appended";
             }
         }
 
         if (order.Distinct().Count() != order.Count)
         {
-            yield return $"list {operations[0].Key} has a value twice";
+            yield return $"list {operations[0].Key} contains a duplicate value";
             yield break;
         }
 
         foreach (Operation read in reads.Where(read => !order.Take(read.Result!.Count).SequenceEqual(read.Result)))
         {
-            yield return $"{HistoryChecker.Name(read)} found another order than others";
+            yield return $"{HistoryChecker.Name(read)} returned values that aren't a prefix of the longest read";
         }
 
         foreach (string wrong in CheckTimes(reads, appends, order))
@@ -52,8 +52,7 @@ internal static class ListChecker
             {
                 foreach (Operation late in step.Where(each => latest is not null && each.Latest < latest.Begin))
                 {
-                    yield return $"{HistoryChecker.Name(late)} had ended before {HistoryChecker.Name(latest!)}, and "
-                        + "comes after it";
+                    yield return $"{HistoryChecker.Name(late)} ended before {HistoryChecker.Name(latest!)} began, but is ordered after it";
                 }
 
                 latest = step.Append(latest).OfType<Operation>().MaxBy(static each => each.Begin);
@@ -66,7 +65,7 @@ internal static class ListChecker
         {
             if (latest is not null && lost.Latest < latest.Begin)
             {
-                yield return $"{HistoryChecker.Name(lost)} was confirmed and is missing";
+                yield return $"{HistoryChecker.Name(lost)} was acknowledged but is missing";
             }
         }
     }

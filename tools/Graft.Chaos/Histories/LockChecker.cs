@@ -16,13 +16,12 @@ internal static class LockChecker
             Operation take = same.First();
             if (same.Key == 0 || same.Count() > 1)
             {
-                yield return $"{HistoryChecker.Name(take)} and {same.Count() - 1} others have the number {same.Key}";
+                yield return $"{HistoryChecker.Name(take)} and {same.Count() - 1} others received the fencing token {same.Key}, but tokens must be unique and nonzero";
             }
 
             if (latest is not null && take.End < latest.Begin)
             {
-                yield return $"{HistoryChecker.Name(take)} had ended before {HistoryChecker.Name(latest)}, and has a "
-                    + "higher number";
+                yield return $"{HistoryChecker.Name(take)} ended before {HistoryChecker.Name(latest)} began, but has a higher fencing token";
             }
 
             latest = latest is null || take.Begin > latest.Begin ? take : latest;
@@ -37,7 +36,7 @@ internal static class LockChecker
         int most = operations.Count(static each => each.Outcome != Operation.Failed);
         if (last > most)
         {
-            yield return $"{operations[0].Key} has the number {last} after {most} takes";
+            yield return $"{operations[0].Key} reached the fencing token {last} after at most {most} acquisitions";
         }
     }
 }

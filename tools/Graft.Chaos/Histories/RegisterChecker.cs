@@ -24,13 +24,13 @@ internal static class RegisterChecker
             long value = read.Result is [var only] ? only : 0;
             if (!values.TryGetValue(value, out Zone? zone))
             {
-                yield return $"{HistoryChecker.Name(read)} found {value}, which wasn't written";
+                yield return $"{HistoryChecker.Name(read)} returned {value}, which was never written";
                 continue;
             }
 
             if (read.End < zone.WriteBegin)
             {
-                yield return $"{HistoryChecker.Name(read)} found {value} before it was written";
+                yield return $"{HistoryChecker.Name(read)} returned {value} before that value was written";
             }
 
             zone.Add(read);
@@ -46,8 +46,7 @@ internal static class RegisterChecker
         {
             if (solid[place].FirstEnd < solid[place - 1].LastBegin)
             {
-                yield return $"register {operations[0].Key} had both {solid[place - 1].Value} and {solid[place].Value} "
-                    + $"at {solid[place].FirstEnd}";
+                yield return $"register {operations[0].Key} held both {solid[place - 1].Value} and {solid[place].Value} at {solid[place].FirstEnd}";
             }
         }
 
@@ -56,8 +55,7 @@ internal static class RegisterChecker
             int around = Array.FindLastIndex(solid, zone => zone.FirstEnd < loose.LastBegin);
             if (around >= 0 && loose.FirstEnd < solid[around].LastBegin)
             {
-                yield return $"register {operations[0].Key} had {solid[around].Value} all the time in which "
-                    + $"{loose.Value} was written, at {loose.LastBegin}";
+                yield return $"register {operations[0].Key} held {solid[around].Value} throughout the interval in which {loose.Value} was written, at {loose.LastBegin}";
             }
         }
     }

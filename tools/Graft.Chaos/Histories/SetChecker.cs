@@ -14,7 +14,7 @@ internal static class SetChecker
             var found = read.Result!.ToHashSet();
             foreach (Operation lost in adds.Where(add => add.Latest < read.Begin && !found.Contains(add.Value!.Value)))
             {
-                yield return $"{HistoryChecker.Name(lost)} was confirmed and is missing at {read.Begin}";
+                yield return $"{HistoryChecker.Name(lost)} was acknowledged but is missing from the read at {read.Begin}";
             }
 
             foreach (
@@ -23,7 +23,7 @@ internal static class SetChecker
                 )
             )
             {
-                yield return $"set {read.Key} has {value} at {read.Begin}, which wasn't added";
+                yield return $"set {read.Key} contains {value} at {read.Begin}, but that value had not been added";
             }
         }
     }

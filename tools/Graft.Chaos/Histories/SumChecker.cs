@@ -8,7 +8,7 @@ internal static class SumChecker
         Operation[] reads = [.. operations.Where(static each => each.Outcome == Operation.Ok)];
         return from read in reads
             where read.Result!.Sum() != reads[0].Result!.Sum()
-            select $"{HistoryChecker.Name(read)} found a sum of {read.Result!.Sum()} instead of "
+            select $"{HistoryChecker.Name(read)} returned a total of {read.Result!.Sum()} instead of "
                 + $"{reads[0].Result!.Sum()}";
     }
 }

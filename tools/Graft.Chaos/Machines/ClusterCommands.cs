@@ -7,7 +7,7 @@ namespace Graft.Chaos;
 /// <param name="nodes">The node addresses.</param>
 internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnlyList<string> nodes)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(6);
 
     /// <summary>Runs a graft command.</summary>
     internal Task<(int Code, string Said)> TypeAsync(CancellationToken cancellation, params string[] words) =>
@@ -19,8 +19,8 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
         InsistAsync(
             async () =>
             {
-                (int code, string said) = await TypeAsync(cancellation, "status", "--check");
-                return code == 0 ? null : said;
+                (int code, string output) = await TypeAsync(cancellation, "status", "--check");
+                return code == 0 ? null : output;
             },
             cancellation
         );
@@ -31,8 +31,8 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
         InsistAsync(
             async () =>
             {
-                (int code, string said) = await TypeAsync(cancellation, "bootstrap");
-                return code == 0 ? null : said;
+                (int code, string output) = await TypeAsync(cancellation, "bootstrap");
+                return code == 0 ? null : output;
             },
             cancellation
         );
@@ -43,10 +43,10 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
         InsistAsync(
             async () =>
             {
-                (int code, string said) = await TypeAsync(cancellation, "status", "--check");
-                return code == 0 && said.Contains($"{nodes.Count}/{nodes.Count} voters", StringComparison.Ordinal)
+                (int code, string output) = await TypeAsync(cancellation, "status", "--check");
+                return code == 0 && output.Contains($"{nodes.Count}/{nodes.Count} voters", StringComparison.Ordinal)
                     ? null
-                    : said;
+                    : output;
             },
             cancellation
         );
@@ -60,9 +60,9 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
         long start = Stopwatch.GetTimestamp();
         while (await attempt() is { } wrong)
         {
-            if (Stopwatch.GetElapsedTime(start) > Patience)
+            if (Stopwatch.GetElapsedTime(start) > RetryTimeout)
             {
-                return $"after {Patience.TotalMinutes} minutes: {wrong.Trim()}";
+                return $"after {RetryTimeout.TotalMinutes} minutes: {wrong.Trim()}";
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(500), cancellation);

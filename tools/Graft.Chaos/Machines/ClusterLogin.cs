@@ -27,11 +27,11 @@ internal sealed class ClusterLogin
     internal static async Task<ClusterLogin> CreateAsync(string directory, Machine machine, IEnumerable<string> hosts)
     {
         string names = string.Join(',', hosts.Distinct(StringComparer.Ordinal));
-        (int code, string said) = await machine.TypeAsync(
+        (int code, string output) = await machine.TypeAsync(
             ["init", directory, "--secret", "--cert", names],
             CancellationToken.None
         );
-        return code == 0 ? new ClusterLogin(directory) : throw new IOException($"graft init ended with {code}: {said}");
+        return code == 0 ? new ClusterLogin(directory) : throw new IOException($"graft init exited with status {code}: {output}");
     }
 
     /// <summary>Configures a machine's nodes and commands to use the secret and the certificates.</summary>
@@ -46,9 +46,9 @@ internal sealed class ClusterLogin
             async () =>
             {
                 await commands.TypeAsync(cancellation, "user", "add", User, "read", "write", "--no-password");
-                (int code, string said) = await commands.TypeAsync(cancellation, "token", "create", User, "--quiet");
-                _token = said.Trim();
-                return code == 0 ? null : said;
+                (int code, string output) = await commands.TypeAsync(cancellation, "token", "create", User, "--quiet");
+                _token = output.Trim();
+                return code == 0 ? null : output;
             },
             cancellation
         );

@@ -12,7 +12,7 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
     // All of the machine's processes inherit this environment variable, which is how they are found.
     private const string Mark = "GRAFT_CHAOS_MACHINE";
 
-    private static readonly TimeSpan StopPatience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
     // Enough for an error message and its details.
     private const int LastLines = 10;
@@ -70,12 +70,12 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
     /// <returns>The exit code and the combined output.</returns>
     internal async Task<(int Code, string Said)> TypeAsync(IReadOnlyList<string> words, CancellationToken cancellation)
     {
-        string said = Path.Join(directory, $"typed-{Guid.NewGuid():N}");
-        using Process typed = Launch([.. Installed, .. words], said);
-        await typed.WaitForExitAsync(cancellation);
-        string text = await File.ReadAllTextAsync(said, cancellation);
-        File.Delete(said);
-        return (typed.ExitCode, text);
+        string outputPath = Path.Join(directory, $"typed-{Guid.NewGuid():N}");
+        using Process process = Launch([.. Installed, .. words], outputPath);
+        await process.WaitForExitAsync(cancellation);
+        string text = await File.ReadAllTextAsync(outputPath, cancellation);
+        File.Delete(outputPath);
+        return (process.ExitCode, text);
     }
 
     private Process Launch(IReadOnlyList<string> command, string output)
@@ -118,7 +118,7 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
                     found.Add(new MachineProcess(id, PartOf(File.ReadAllText(Path.Join(folder, "cmdline")))));
                 }
             }
-            catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
                 // The process has exited or belongs to another user.
             }
@@ -165,21 +165,21 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
     {
         ExpectEnd();
         Signal(ProcessSignals.Terminate, ProcessPart.Node);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(StopPatience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(StopTimeout);
         try
         {
-            await _node!.WaitForExitAsync(patience.Token);
+            await _node!.WaitForExitAsync(timeout.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return $"machine {number}: the node hasn't ended {StopPatience.TotalSeconds} s after SIGTERM";
+            return $"machine {number}: the node didn't exit within {StopTimeout.TotalSeconds} s of SIGTERM";
         }
 
         // The node exits with the last exit code of its application.
         return _node.ExitCode is 0 or 1 or Interrupted or 128 + ProcessSignals.Kill or 128 + ProcessSignals.Terminate
             ? null
-            : $"machine {number}: the node was asked to stop and ended with {_node.ExitCode}";
+            : $"machine {number}: the node exited with unexpected status {_node.ExitCode} after SIGTERM";
     }
 
     /// <summary>
@@ -207,7 +207,7 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
                 return null;
             }
 
-            return $"machine {number}: the node has ended by itself, with {ended.ExitCode}";
+            return $"machine {number}: the node exited unexpectedly with status {ended.ExitCode}";
         }
     }
 

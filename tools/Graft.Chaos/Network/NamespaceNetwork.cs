@@ -13,7 +13,7 @@ namespace Graft.Chaos;
 internal sealed class NamespaceNetwork : MachineNetwork
 {
     private const string Inside = "GRAFT_CHAOS_INSIDE";
-    private const string NobodysHardware = "02:00:00:00:00:99";
+    private const string UnusedMacAddress = "02:00:00:00:00:99";
 
     // The first process in a PID namespace must reap orphans. A waiting shell does that correctly.
     private const string Shell =
@@ -125,7 +125,7 @@ internal sealed class NamespaceNetwork : MachineNetwork
     internal override IPEndPoint Find(int machine, int port) => new(AddressOf(machine), port);
 
     // Frames sent to an unused MAC address are dropped, as in a network partition.
-    internal override Task CutAsync(int from, int to) => PointAsync(from, to, NobodysHardware);
+    internal override Task CutAsync(int from, int to) => PointAsync(from, to, UnusedMacAddress);
 
     internal override async Task HealAsync()
     {

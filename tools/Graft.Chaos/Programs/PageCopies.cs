@@ -41,8 +41,8 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
     // A member that has the log votes only after applying it. Check with graft doctor, as an operator would.
     private async Task<bool> AllVoteAsync(ClusterCommands commands, CancellationToken cancellation)
     {
-        (_, string said) = await commands.TypeAsync(cancellation, "doctor");
-        string[] words = said.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries);
+        (_, string output) = await commands.TypeAsync(cancellation, "doctor");
+        string[] words = output.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries);
 
         // Without a leader the warning would be absent too, so check the metrics again.
         return !string.Join(' ', words).Contains("machines lack", StringComparison.Ordinal)

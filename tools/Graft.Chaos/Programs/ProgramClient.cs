@@ -6,10 +6,10 @@ namespace Graft.Chaos;
 /// <summary>Sends requests to the application through random machines and records the results.</summary>
 /// <param name="name">The client's name in the application's tables.</param>
 /// <param name="notes">The directory of the writers' records.</param>
-/// <param name="doors">The proxy address of each machine.</param>
+/// <param name="proxies">The proxy address of each machine.</param>
 /// <param name="random">The client's own random source.</param>
 /// <param name="findings">Collects violations.</param>
-internal sealed class ProgramClient(string name, string notes, Uri[] doors, SeededRandom random, Findings findings)
+internal sealed class ProgramClient(string name, string notes, Uri[] proxies, SeededRandom random, Findings findings)
     : IDisposable
 {
     private const int SizeMax = 3000;
@@ -53,16 +53,16 @@ internal sealed class ProgramClient(string name, string notes, Uri[] doors, Seed
         (bool isDone, string answer) = await AskAsync(HttpMethod.Get, $"last?writer={name}");
         if (isDone && long.Parse(answer, CultureInfo.InvariantCulture) is var last && last < _confirmed)
         {
-            findings.Add($"{name} read {last} as its last number after {_confirmed} was confirmed");
+            findings.Add($"stale read: {name} read {last} as its last write after write {_confirmed} was acknowledged");
         }
     }
 
     private async Task<(bool IsDone, string Answer)> AskAsync(HttpMethod method, string query)
     {
-        Uri door = doors[random.Next(0, doors.Length - 1)];
+        Uri proxy = proxies[random.Next(0, proxies.Length - 1)];
         try
         {
-            using var request = new HttpRequestMessage(method, new Uri(door, query));
+            using var request = new HttpRequestMessage(method, new Uri(proxy, query));
             using HttpResponseMessage response = await _http.SendAsync(request);
             string answer = await response.Content.ReadAsStringAsync();
             Answered += response.IsSuccessStatusCode ? 1 : 0;
@@ -73,7 +73,7 @@ internal sealed class ProgramClient(string name, string notes, Uri[] doors, Seed
         }
         catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
         {
-            return (false, $"{door.Host} {failure.Message.ReplaceLineEndings(" ")}");
+            return (false, $"{proxy.Host} {failure.Message.ReplaceLineEndings(" ")}");
         }
     }
 }

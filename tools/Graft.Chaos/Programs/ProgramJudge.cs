@@ -5,9 +5,9 @@ namespace Graft.Chaos;
 
 /// <summary>Compares the contents of the application's database with the results that its writers received.</summary>
 /// <param name="notes">The directory of the writers' records.</param>
-/// <param name="doors">The proxy address of each machine.</param>
+/// <param name="proxies">The proxy address of each machine.</param>
 /// <param name="findings">Collects violations.</param>
-internal sealed class ProgramJudge(string notes, Uri[] doors, Findings findings) : IDisposable
+internal sealed class ProgramJudge(string notes, Uri[] proxies, Findings findings) : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(6);
 
@@ -26,7 +26,7 @@ internal sealed class ProgramJudge(string notes, Uri[] doors, Findings findings)
         {
             if (!cancellation.IsCancellationRequested)
             {
-                findings.Add($"{when}: the program didn't answer within {Patience.TotalMinutes} minutes");
+                findings.Add($"{when}: the application didn't respond within {Patience.TotalMinutes} minutes");
             }
 
             return null;
@@ -44,14 +44,14 @@ internal sealed class ProgramJudge(string notes, Uri[] doors, Findings findings)
             foreach (WriterNotes writer in before)
             {
                 HashSet<long> present = [.. ReadNumbers(writers, writer.Writer)];
-                Tell(
+                ReportWrites(
                     when,
                     writer,
-                    "was confirmed and is missing",
+                    "was acknowledged but is missing",
                     writer.Confirmed.Where(each => !present.Contains(each))
                 );
                 HashSet<long> begun = after.Single(each => each.Writer == writer.Writer).Begun;
-                Tell(when, writer, "is there, and nobody wrote it", present.Where(each => !begun.Contains(each)));
+                ReportWrites(when, writer, "is present but was never sent", present.Where(each => !begun.Contains(each)));
             }
 
             return answer.RootElement.GetProperty("digest").GetString();
@@ -74,23 +74,23 @@ internal sealed class ProgramJudge(string notes, Uri[] doors, Findings findings)
         }
     }
 
-    private void Tell(string when, WriterNotes writer, string what, IEnumerable<long> numbers)
+    private void ReportWrites(string when, WriterNotes writer, string what, IEnumerable<long> numbers)
     {
         long[] all = [.. numbers.Order()];
         if (all.Length > 0)
         {
-            findings.Add($"{when}: number {all[0]} of {writer.Writer} {what}, and {all.Length - 1} others");
+            findings.Add($"{when}: write {all[0]} of {writer.Writer} {what} (and {all.Length - 1} more)");
         }
     }
 
     private async Task<JsonDocument?> AskAsync(CancellationToken cancellation)
     {
         long start = Stopwatch.GetTimestamp();
-        for (int place = 0; Stopwatch.GetElapsedTime(start) < Patience; place = (place + 1) % doors.Length)
+        for (int place = 0; Stopwatch.GetElapsedTime(start) < Patience; place = (place + 1) % proxies.Length)
         {
             try
             {
-                using HttpResponseMessage response = await _http.GetAsync(new Uri(doors[place], "judge"), cancellation);
+                using HttpResponseMessage response = await _http.GetAsync(new Uri(proxies[place], "judge"), cancellation);
                 string text = await response.Content.ReadAsStringAsync(cancellation);
                 if (response.IsSuccessStatusCode)
                 {

@@ -36,7 +36,7 @@ internal sealed class ProgramLives(string notes, IReadOnlyList<Machine> machines
                 }
                 else
                 {
-                    findings.Add($"two programs lived at a time: {line}");
+                    findings.Add($"two instances of the application ran at the same time: {line}");
                 }
             }
         }

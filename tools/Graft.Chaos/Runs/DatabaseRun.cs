@@ -8,11 +8,11 @@ internal sealed class DatabaseRun : LayerRun
 {
     private const int ClientsOfEach = 2;
 
-    // The extra machines outside the cluster.
+    // The extra machines outside the cluster: Guest joins and leaves it, and Vault restores its backups.
     private const int Guest = Count + 1;
     private const int Vault = Count + 2;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(5);
 
     private readonly History _history;
     private readonly ReleasedSources? _released;
@@ -64,7 +64,7 @@ internal sealed class DatabaseRun : LayerRun
             }
         }
 
-        Console.WriteLine(_hasLogins ? "  with logins and TLS" : "  without logins and TLS");
+        Console.WriteLine(_hasLogins ? "  with authentication and TLS" : "  without authentication or TLS");
         var commands = new ClusterCommands(Machines, Nodes);
         _faults = new DatabaseFaults(
             Machines,
@@ -93,13 +93,13 @@ internal sealed class DatabaseRun : LayerRun
         string? alone = _released is null ? null : await commands.FoundAsync(cancellation);
         if ((alone ?? await commands.WaitUntilCompleteAsync(cancellation)) is { } wrong)
         {
-            Findings.Add($"the machines make no cluster {wrong}");
+            Findings.Add($"the cluster still hasn't formed {wrong}");
             return;
         }
 
         if (_login is not null && await _login.MakeTokenAsync(commands, cancellation) is { } refused)
         {
-            Findings.Add($"there's no token: {refused}");
+            Findings.Add($"failed to create a token {refused}");
             return;
         }
 
@@ -115,16 +115,16 @@ internal sealed class DatabaseRun : LayerRun
                 ),
         ];
         _judge = new DatabaseClient("judge", NewHttp(), _history, counter, Random.Fork());
-        using CancellationTokenSource patience = NewPatience(cancellation);
+        using CancellationTokenSource timeout = NewTimeout(cancellation);
         using HttpDatabase database = NewHttp();
         while (
             await database.WriteAsync(DatabaseSchema.Statements) is { Outcome: not Operation.Ok } failed
             && !failed.Why.Contains("already exists", StringComparison.Ordinal)
         )
         {
-            if (patience.IsCancellationRequested)
+            if (timeout.IsCancellationRequested)
             {
-                Findings.Add($"the cluster hasn't begun to serve: {failed.Why}");
+                Findings.Add($"timed out waiting for the cluster to accept writes: {failed.Why}");
                 return;
             }
 
@@ -151,14 +151,14 @@ internal sealed class DatabaseRun : LayerRun
         // Current nodes reject interactive transactions while an older node is in the cluster.
         _rollout = null;
         _faults!.HasReleased = false;
-        using CancellationTokenSource patience = NewPatience(cancellation);
+        using CancellationTokenSource timeout = NewTimeout(cancellation);
         using DataDatabase database = NewData();
         const string Nothing = "UPDATE accounts SET balance = balance WHERE id = 1";
         while (await database.WriteAsync([Nothing, Nothing]) is { Outcome: not Operation.Ok } failed)
         {
-            if (patience.IsCancellationRequested)
+            if (timeout.IsCancellationRequested)
             {
-                Findings.Add($"all nodes are upgraded, and no transaction stays open: {failed.Why}");
+                Findings.Add($"all nodes are upgraded, but interactive transactions still fail: {failed.Why}");
                 break;
             }
 
@@ -170,14 +170,14 @@ internal sealed class DatabaseRun : LayerRun
 
     protected override async Task JudgeAsync(string when, CancellationToken cancellation)
     {
-        using CancellationTokenSource patience = NewPatience(cancellation);
+        using CancellationTokenSource timeout = NewTimeout(cancellation);
         foreach ((string kind, string key, string sql) in DatabaseSchema.Whole)
         {
-            Operation? found = await _judge!.InsistAsync(kind, key, sql, patience.Token);
+            Operation? found = await _judge!.InsistAsync(kind, key, sql, timeout.Token);
             cancellation.ThrowIfCancellationRequested();
             if (found is null)
             {
-                Findings.Add($"{when}: no read has succeeded within {Patience.TotalMinutes} minutes");
+                Findings.Add($"{when}: reads didn't succeed within {RetryTimeout.TotalMinutes} minutes");
                 return;
             }
         }
@@ -190,7 +190,7 @@ internal sealed class DatabaseRun : LayerRun
 
     protected override async Task EndAsync(CancellationToken cancellation)
     {
-        using CancellationTokenSource patience = NewPatience(cancellation);
+        using CancellationTokenSource timeout = NewTimeout(cancellation);
         foreach (
             string list in _history
                 .All.Where(static each => each.Kind == "append")
@@ -198,7 +198,7 @@ internal sealed class DatabaseRun : LayerRun
                 .Distinct(StringComparer.Ordinal)
         )
         {
-            await _judge!.InsistAsync("items", list, DatabaseSchema.ReadList(list), patience.Token);
+            await _judge!.InsistAsync("items", list, DatabaseSchema.ReadList(list), timeout.Token);
         }
 
         await JudgeAsync("at the end", cancellation);
@@ -208,15 +208,15 @@ internal sealed class DatabaseRun : LayerRun
     {
         ILookup<string, Operation> all = _history.All.ToLookup(static each => each.Outcome, StringComparer.Ordinal);
         int writes = all[Operation.Ok].Count(static each => each.Value is not null);
-        return $"{writes} writes and {all[Operation.Ok].Count() - writes} reads done, {all[Operation.Failed].Count()} "
+        return $"{writes} writes and {all[Operation.Ok].Count() - writes} reads succeeded, {all[Operation.Failed].Count()} "
             + $"failed, {all[Operation.Unknown].Count()} unknown";
     }
 
-    private static CancellationTokenSource NewPatience(CancellationToken cancellation)
+    private static CancellationTokenSource NewTimeout(CancellationToken cancellation)
     {
-        var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(Patience);
-        return patience;
+        var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(RetryTimeout);
+        return timeout;
     }
 
     // Use a long election timeout: on a busy machine, a leader is often silent for half a second.

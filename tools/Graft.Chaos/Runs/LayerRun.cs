@@ -67,7 +67,7 @@ internal abstract class LayerRun : IDisposable
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            Console.WriteLine("given up");
+            Console.WriteLine("canceled");
             return 1;
         }
         finally
@@ -78,7 +78,7 @@ internal abstract class LayerRun : IDisposable
 
         if (Findings.Count > 0)
         {
-            Console.WriteLine($"Logs, data and histories: {Root}\nAgain: {Options.Command}");
+            Console.WriteLine($"Logs, data and histories: {Root}\nTo run again: {Options.Command}");
             return 1;
         }
 

@@ -18,19 +18,19 @@ internal sealed class ProgramRun : LayerRun
         : base(options, network)
     {
         Directory.CreateDirectory(Notes);
-        Uri[] doors =
+        Uri[] proxies =
         [
             .. Enumerable
                 .Range(1, Count)
                 .Select(number => new Uri($"http://{network.Find(number, ClusterPorts.Door)}/")),
         ];
         _copies = new PageCopies(Nodes);
-        _judge = new ProgramJudge(Notes, doors, Findings);
+        _judge = new ProgramJudge(Notes, proxies, Findings);
         _clients =
         [
             .. Enumerable
                 .Range(1, Clients)
-                .Select(number => new ProgramClient($"h{number}", Notes, doors, Random.Fork(), Findings)),
+                .Select(number => new ProgramClient($"h{number}", Notes, proxies, Random.Fork(), Findings)),
         ];
     }
 
@@ -136,7 +136,7 @@ internal sealed class ProgramRun : LayerRun
         if (lives.LeftBehind > 0)
         {
             Console.WriteLine(
-                $"  {lives.LeftBehind} programs lived on after node and supervisor were killed or frozen"
+                $"  {lives.LeftBehind} application instances kept running after both their node and their supervisor were killed or frozen"
             );
         }
     }
@@ -144,7 +144,7 @@ internal sealed class ProgramRun : LayerRun
     protected override string Describe()
     {
         IReadOnlyList<WriterNotes> notes = WriterNotes.ReadAll(Notes);
-        return $"{notes.Sum(static each => (long)each.Confirmed.Count)} commits confirmed, "
+        return $"{notes.Sum(static each => (long)each.Confirmed.Count)} commits acknowledged, "
             + $"{notes.Sum(static each => (long)each.Failed)} failed";
     }
 
@@ -158,7 +158,7 @@ internal sealed class ProgramRun : LayerRun
         {
             if (!await MoveAsync(machine, cancellation))
             {
-                Findings.Add($"the program can't be moved to machine {machine.Number}");
+                Findings.Add($"failed to move the application to machine {machine.Number}");
                 return;
             }
 
@@ -167,7 +167,7 @@ internal sealed class ProgramRun : LayerRun
 
         if (digests.Distinct(StringComparer.Ordinal).Count() != 1)
         {
-            Findings.Add($"the copies of the machines differ: {string.Join(", ", digests)}");
+            Findings.Add($"the machines' copies of the database differ: {string.Join(", ", digests)}");
         }
     }
 

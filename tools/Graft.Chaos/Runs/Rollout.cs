@@ -53,7 +53,7 @@ internal sealed class Rollout
     {
         (Machine[] machines, bool isForward) = _steps.Dequeue();
         string what =
-            !isForward ? "taken back"
+            !isForward ? "rolled back"
             : machines.Length > 1 ? "all upgraded at once"
             : "upgraded";
         _timeline.Begin(what, $"machine {string.Join(", ", machines.Select(static machine => machine.Number))}");
@@ -71,7 +71,7 @@ internal sealed class Rollout
         Array.ForEach(machines, static machine => machine.Start());
         if (await _commands.WaitUntilUpAsync(cancellation) is { } late)
         {
-            _findings.Add($"{what}: a machine isn't back with another version {late}");
+            _findings.Add($"{what}: the version was changed, but the cluster is still unhealthy {late}");
         }
 
         return _steps.Count == 0;

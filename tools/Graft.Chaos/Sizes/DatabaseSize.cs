@@ -40,7 +40,7 @@ internal sealed record DatabaseSize(double Gigabytes, long Rows)
             throw new FormatException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"That gives {count} rows. A table has {Factor} to {int.MaxValue}."
+                    $"These options give {count} rows, but the table must have {Factor} to {int.MaxValue} rows."
                 )
             );
         }
@@ -51,7 +51,7 @@ internal sealed record DatabaseSize(double Gigabytes, long Rows)
             : throw new FormatException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"That gives rows of {bytes} bytes. A row has {RowBytesMin} to {RowBytesMax}: change --rows."
+                    $"These options give rows of {bytes} bytes, but a row must have {RowBytesMin} to {RowBytesMax} bytes. Change --rows."
                 )
             );
     }

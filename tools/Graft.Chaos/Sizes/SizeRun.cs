@@ -38,7 +38,7 @@ internal sealed class SizeRun(ChaosOptions options, DatabaseSize size, MachineNe
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            Console.WriteLine("given up");
+            Console.WriteLine("canceled");
             return 1;
         }
     }
@@ -74,12 +74,12 @@ internal sealed class SizeRun(ChaosOptions options, DatabaseSize size, MachineNe
             Console.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{after.Name, -62}{before.Value, 10:F1}{after.Value, 10:F1}{(isWrong ? "  WRONG" : "")}"
+                    $"{after.Name, -62}{before.Value, 10:F1}{after.Value, 10:F1}{(isWrong ? "  FAILED" : "")}"
                 )
             );
         }
 
-        Console.WriteLine(hasOutgrown ? "FAILED: something grows faster than the data" : "passed");
+        Console.WriteLine(hasOutgrown ? "FAILED: a measurement grew faster than the data" : "passed");
         return hasOutgrown;
     }
 }

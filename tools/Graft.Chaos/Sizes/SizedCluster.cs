@@ -67,8 +67,8 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         const double Mega = 1e6;
         return
         [
-            new Figure("memory of a node, MB", usage.Memory / Mega, LeastMemory),
-            new Figure("data directory of a node, MB", usage.Disk / Mega, LeastDisk),
+            new Figure("memory per node, MB", usage.Memory / Mega, LeastMemory),
+            new Figure("data directory per node, MB", usage.Disk / Mega, LeastDisk),
             .. _figures,
         ];
     }
@@ -148,7 +148,7 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
                     )
                 )
         );
-        Tell($"{_rows} rows are there", begin);
+        Tell($"inserted {_rows} rows", begin);
     }
 
     private string NewPayload(SeededRandom own) =>
@@ -160,7 +160,7 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
 
     private async Task MigrateAsync(SizedDatabase database, ClientWaits waits, CancellationToken cancellation)
     {
-        await MeasureAsync("while nothing else happens", LeastWait, () => Task.Delay(Calm, cancellation));
+        await MeasureAsync("before the migration", LeastWait, () => Task.Delay(Calm, cancellation));
         double begin = Timeline.Now;
         _machines[^1].Start();
         Task<double> joining = JoinAsync();
@@ -181,7 +181,7 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         await MeasureAsync("during CREATE INDEX", LeastWait, () =>
             database.WriteLongAsync("CREATE INDEX IF NOT EXISTS items_kind ON items(kind, id)", cancellation)
         );
-        _figures.Add(new Figure("a new node votes after, s", await joining, LeastTime));
+        _figures.Add(new Figure("time until a new node is a voter, s", await joining, LeastTime));
 
         async Task<double> JoinAsync()
         {
@@ -217,7 +217,7 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
         double begin = Timeline.Now;
         _machines[leader].Start();
         await database.WaitUntilReadyAsync(leader, cancellation);
-        _figures.Add(new Figure("a killed node is back after, s", Timeline.Now - begin, LeastTime));
+        _figures.Add(new Figure("time until a killed node has recovered, s", Timeline.Now - begin, LeastTime));
         Note("after the leader was killed", LeastWaitForLeader, waits, from);
     }
 
@@ -241,20 +241,20 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
             string found = await database.ReadOwnAsync(place, Sql, cancellation);
             if (found != expected)
             {
-                throw new InvalidDataException($"machine {place + 1} has {found} instead of {expected}");
+                throw new InvalidDataException($"machine {place + 1} returned '{found}', but '{expected}' was expected");
             }
         }
 
-        Tell($"all nodes have {expected}", begin);
+        Tell($"all nodes returned '{expected}'", begin);
     }
 
     private async Task WaitForVotersAsync(int count, CancellationToken cancellation)
     {
         while (true)
         {
-            (int code, string said) = await _machines[0]
+            (int code, string output) = await _machines[0]
                 .TypeAsync(["status", "--check", "-c", SeedsOf(network)], cancellation);
-            if (code == 0 && said.Contains($"{count}/{count} voters", StringComparison.Ordinal))
+            if (code == 0 && output.Contains($"{count}/{count} voters", StringComparison.Ordinal))
             {
                 return;
             }
@@ -265,7 +265,7 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
 
     private void Note(string when, double least, ClientWaits waits, double from)
     {
-        _figures.Add(new Figure($"longest wait of a client {when}, s", waits.LongestWithin(from, Timeline.Now), least));
+        _figures.Add(new Figure($"maximum client latency {when}, s", waits.LongestWithin(from, Timeline.Now), least));
         Tell(when, from);
     }
 

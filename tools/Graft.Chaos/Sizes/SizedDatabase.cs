@@ -122,7 +122,7 @@ internal sealed class SizedDatabase(IReadOnlyList<Uri> nodes, int members) : IDi
                     throw new InvalidDataException($"{(int)answer.StatusCode} {text}");
                 }
             }
-            catch (Exception gone) when (gone is HttpRequestException or IOException)
+            catch (Exception exception) when (exception is HttpRequestException or IOException)
             {
                 // That node is down.
             }

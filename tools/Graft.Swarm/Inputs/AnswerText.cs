@@ -25,7 +25,7 @@ internal static class AnswerText
                 $"{change.Item}: {change.RowsAffected} " + $"changed{LastRowId(change.LastRowId, hasRowIds)}"
             ),
             SqlFailure failure => $"{failure.Item}: error {failure.Code}: {failure.Message}",
-            _ => throw new InvalidOperationException($"A result of a kind that isn't known: {result}."),
+            _ => throw new InvalidOperationException($"Unknown result type: {result}."),
         };
 
     private static string LastRowId(long rowId, bool counts) =>

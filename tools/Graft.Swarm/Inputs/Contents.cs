@@ -35,48 +35,48 @@ internal static class Contents
     )
     {
         bool hasStatistics = false;
-        foreach (string question in QuestionsOf(one(Tables)))
+        foreach (string query in QueriesOf(one(Tables)))
         {
-            bool isOfPieces = Array.Exists(Pieces, name => question.EndsWith(name, StringComparison.Ordinal));
-            hasStatistics |= question == Statistics || (hasOwnPieces && isOfPieces);
+            bool isOfPieces = Array.Exists(Pieces, name => query.EndsWith(name, StringComparison.Ordinal));
+            hasStatistics |= query == Statistics || (hasOwnPieces && isOfPieces);
             if (hasOwnPieces && isOfPieces)
             {
                 continue;
             }
 
-            string first = AnswerText.Of(one(question), hasRowIds: false);
-            string second = AnswerText.Of(other(question), hasRowIds: false);
+            string first = AnswerText.Of(one(query), hasRowIds: false);
+            string second = AnswerText.Of(other(query), hasRowIds: false);
             if (first != second)
             {
-                return $"{question}\n--- the first node\n{first}\n--- the other\n{second}";
+                return $"{query}\n--- the first node\n{first}\n--- the other database\n{second}";
             }
         }
 
-        return hasStatistics ? null : "What differs isn't shown by SELECT *: rowids, or the order of rows.";
+        return hasStatistics ? null : "SELECT * shows no difference, so the rowids or the row order must differ.";
     }
 
     /// <summary>Formats the entire contents of a database.</summary>
     internal static async Task<string> AllAsync(Func<string, Task<IReadOnlyList<SqlResult>>> ask)
     {
         var text = new StringBuilder();
-        foreach (string question in QuestionsOf(await ask(Tables)))
+        foreach (string query in QueriesOf(await ask(Tables)))
         {
-            text.AppendLine(question).AppendLine(AnswerText.Of(await ask(question), hasRowIds: false));
+            text.AppendLine(query).AppendLine(AnswerText.Of(await ask(query), hasRowIds: false));
         }
 
         return text.ToString();
     }
 
-    private static IEnumerable<string> QuestionsOf(IReadOnlyList<SqlResult> tables) =>
+    private static IEnumerable<string> QueriesOf(IReadOnlyList<SqlResult> tables) =>
         [
             "PRAGMA user_version",
             "PRAGMA application_id",
             Schema,
             .. tables is [SqlRows names]
-                ? Enumerable.Range(0, names.Count).Select(row => QuestionOf(names[row][0].Text))
+                ? Enumerable.Range(0, names.Count).Select(row => QueryOf(names[row][0].Text))
                 : [],
         ];
 
-    private static string QuestionOf(string table) =>
+    private static string QueryOf(string table) =>
         table == "sqlite_stat1" ? Statistics : $"SELECT * FROM {TableShape.Quoted(table)}";
 }

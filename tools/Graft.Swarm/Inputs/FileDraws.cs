@@ -26,7 +26,7 @@ internal sealed class FileDraws(SeededRandom random, SchemaDraws schema, Stateme
     ];
 
     // Inconsistencies left by applications that edit the schema directly.
-    private static readonly string[] Bends =
+    private static readonly string[] Inconsistencies =
     [
         "CREATE INDEX bent ON t3(b); UPDATE sqlite_master SET sql='CREATE INDEX bent ON t3(c)' WHERE name='bent'",
         "CREATE INDEX bent ON t3(b) WHERE c > 1; UPDATE sqlite_master SET sql='CREATE INDEX bent ON t3(b)' WHERE "
@@ -114,7 +114,7 @@ internal sealed class FileDraws(SeededRandom random, SchemaDraws schema, Stateme
         {
             // Run the statements separately, because the schema is unreadable once it is corrupt.
             Try(made, "PRAGMA writable_schema=ON");
-            _how.Add(Bends[random.Next(0, Bends.Length - 1)]);
+            _how.Add(Inconsistencies[random.Next(0, Inconsistencies.Length - 1)]);
             foreach (string sql in _how[^1].Split("; "))
             {
                 Try(made, sql);
@@ -139,7 +139,7 @@ internal sealed class FileDraws(SeededRandom random, SchemaDraws schema, Stateme
     private byte[] Spoil(byte[] bytes)
     {
         int at = random.Next(0, bytes.Length - 1);
-        _how.Add($"spoiled at {at}");
+        _how.Add($"corrupted at offset {at}");
         switch (random.Next(0, 5))
         {
             case 0:

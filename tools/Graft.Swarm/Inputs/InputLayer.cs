@@ -16,7 +16,7 @@ internal sealed class InputLayer : SeedLayer
 
     internal override string EventName => "inputs";
 
-    internal override string TraceName => "inputs of the shortest script that fails";
+    internal override string TraceName => "inputs of the shortest failing script";
 
     internal override long Events => _inputs;
 
@@ -58,12 +58,12 @@ internal sealed class InputLayer : SeedLayer
 
     internal override void PrintSums(long seeds, double seconds)
     {
-        Console.WriteLine(Columns.Wrap("refused:", _refusals.Select(static one => $"{one.Key} {one.Value}")));
+        Console.WriteLine(Columns.Wrap("rejected:", _refusals.Select(static one => $"{one.Key} {one.Value}")));
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_inputs} inputs, {60 * _inputs / seconds:0} a minute; {seconds:0.0} s; the slowest seed is "
-                    + $"{_slowest.Seed}, with {_slowest.Time.TotalSeconds:0.0} s"
+                $"{_inputs} inputs, {60 * _inputs / seconds:0} per minute; {seconds:0.0} s; slowest seed: "
+                    + $"{_slowest.Seed} ({_slowest.Time.TotalSeconds:0.0} s)"
             )
         );
     }

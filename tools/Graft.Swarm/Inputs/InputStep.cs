@@ -37,12 +37,12 @@ internal sealed record InputStep(InputKind Kind, IReadOnlyList<SqlRequest> Calls
     public override string ToString()
     {
         var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"{Number} {Kind}{(RollsBack ? " that is rolled back" : "")}:");
+        text.Append(CultureInfo.InvariantCulture, $"{Number} {Kind}{(RollsBack ? " (rolled back)" : "")}:");
         string file = string.Create(CultureInfo.InvariantCulture, $" {FileText} ({File.Length} bytes)");
         text.Append(File.IsEmpty ? "" : file);
         foreach (SqlRequest call in Calls)
         {
-            text.Append(call.AllOrNothing ? "\n  all or nothing" : "\n  each by itself");
+            text.Append(call.AllOrNothing ? "\n  all or nothing" : "\n  independent statements");
             foreach (SqlStatement statement in call.Statements)
             {
                 IEnumerable<string> given = statement.Parameters.Select(static one => Shorten(one.Value.ToString()));

@@ -55,19 +55,19 @@ internal sealed partial class InputStory : IDisposable
         }
         catch (PlainFault fault)
         {
-            refusals?.Invoke($"(the script ends) {fault.Message}");
+            refusals?.Invoke($"(script stopped) {fault.Message}");
             return null;
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
-            string message = failure is InputFault ? failure.Message : $"a node stops, or throws: {failure}";
+            string message = failure is InputFault ? failure.Message : $"unexpected exception: {failure}";
             string inputs = string.Join('\n', steps.Take(at + 1));
             if (KnownFaults.Find(message, inputs) is not { } known)
             {
                 return (at, message);
             }
 
-            refusals?.Invoke($"(known fault) {known}");
+            refusals?.Invoke($"(known bug) {known}");
             return null;
         }
         finally
@@ -159,7 +159,7 @@ internal sealed partial class InputStory : IDisposable
     {
         if (answer.Refusal is { } failed && _plain.WhyNotVacuum(step.Calls[0]) is { } why)
         {
-            Expect(failed.Message.StartsWith(why, StringComparison.Ordinal), $"VACUUM fails: {why}, and here {failed}");
+            Expect(failed.Message.StartsWith(why, StringComparison.Ordinal), $"VACUUM failed with different errors. Expected: {why}. Actual: {failed}");
             return;
         }
 
@@ -176,7 +176,7 @@ internal sealed partial class InputStory : IDisposable
             }
 
             ExpectAlike(step.Calls[0], answer.Results, plain, !hasRefused);
-            Expect(_plain.Connection.IsAutocommit, "the request left its transaction open, and wasn't refused");
+            Expect(_plain.Connection.IsAutocommit, "the request left its transaction open but wasn't rejected");
         }
     }
 
@@ -204,7 +204,7 @@ internal sealed partial class InputStory : IDisposable
     {
         if (MayLeaveGap(step))
         {
-            refusals?.Invoke("(a transaction that may leave a gap between ids isn't run)");
+            refusals?.Invoke("(skipped a transaction that may leave a gap in rowids)");
             return;
         }
 
@@ -233,7 +233,7 @@ internal sealed partial class InputStory : IDisposable
         {
             Expect(
                 answer.Refusal is null,
-                $"a transaction beside no other can't be committed: {answer.Refusal?.Message}"
+                $"a transaction failed to commit although no other was running: {answer.Refusal?.Message}"
             );
             ExpectAlike(step, answers, seed, hasRefused, isCommitted: true);
         });
@@ -262,7 +262,7 @@ internal sealed partial class InputStory : IDisposable
         byte[] file = _first.Convert(step.File, out string? refusal);
         if (refusal is not null)
         {
-            refusals?.Invoke($"a database: {refusal.Split(':')[0]}");
+            refusals?.Invoke($"database load: {refusal.Split(':')[0]}");
             return;
         }
 
@@ -282,7 +282,7 @@ internal sealed partial class InputStory : IDisposable
 
             Expect(
                 given.Digest() == converted.Digest(),
-                "a database has other rows once it has pages of 4 KiB\n"
+                "converting a database to 4 KiB pages changed its rows\n"
                     + Contents.Difference(
                         sql => given.Ask(RequestOf(sql), []),
                         sql => converted.Ask(RequestOf(sql), [])
@@ -305,11 +305,11 @@ internal sealed partial class InputStory : IDisposable
         Note(why ?? "");
         if (why is not null)
         {
-            refusals?.Invoke($"a database: {why}");
+            refusals?.Invoke($"database load: {why}");
         }
         else if (isLast)
         {
-            refusals?.Invoke("(a database is taken)");
+            refusals?.Invoke("(database load accepted)");
             _plain.Dispose();
             _plain = new PlainDatabase(_clock, file);
         }
@@ -323,7 +323,7 @@ internal sealed partial class InputStory : IDisposable
             bool isKnown = KnownRefusals.Knows(failure);
             Expect(
                 isKnown || failure != answer.Refusal,
-                $"a refusal that no page knows: {failure.Code}: " + $"{failure.Message}"
+                $"undocumented rejection that isn't in KnownRefusals: {failure.Code}: {failure.Message}"
             );
             hasRefused |= isKnown;
             if (isKnown)
@@ -349,7 +349,7 @@ internal sealed partial class InputStory : IDisposable
         string given = AnswerText.Of(results, hasRowIds);
         string expected = AnswerText.Of(plain, hasRowIds);
         Note(given);
-        Expect(given == expected, $"the answer isn't SQLite's\n--- SQLite\n{expected}\n--- Graft\n{given}");
+        Expect(given == expected, $"the result differs from plain SQLite's\n--- SQLite\n{expected}\n--- Graft\n{given}");
     }
 
     /// <summary>Whether SQL names one of the virtual tables that scripts create.</summary>
@@ -406,7 +406,7 @@ internal sealed partial class InputStory : IDisposable
                 is { } difference
         )
         {
-            throw new InputFault($"{who} has other rows\n{difference}\n--- the last answer\n{_lastAnswer}");
+            throw new InputFault($"{who} has different rows than the first node\n{difference}\n--- the last result\n{_lastAnswer}");
         }
     }
 
@@ -418,7 +418,7 @@ internal sealed partial class InputStory : IDisposable
         {
             Expect(
                 answers[i].Span.SequenceEqual(_answers[i].Span),
-                $"{who} answers input {_batch[i].Number} otherwise\n--- the first node\n{Show(_answers[i])}\n--- "
+                $"{who} returned a different result for input {_batch[i].Number}\n--- the first node\n{Show(_answers[i])}\n--- "
                     + $"{who}\n{Show(answers[i])}"
             );
         }
@@ -468,11 +468,11 @@ internal sealed partial class InputStory : IDisposable
         Digest = unchecked((Digest * 0x100000001B3) ^ Crc32C.Of(System.Text.Encoding.UTF8.GetBytes(answer)));
     }
 
-    private static void Expect(bool isSo, string otherwise)
+    private static void Expect(bool condition, string message)
     {
-        if (!isSo)
+        if (!condition)
         {
-            throw new InputFault(otherwise);
+            throw new InputFault(message);
         }
     }
 }

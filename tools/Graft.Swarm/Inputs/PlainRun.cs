@@ -103,7 +103,7 @@ internal sealed class PlainRun(
         }
 
         return code == ResultCode.Error && connection.Message == "SQL logic error"
-            ? throw new PlainFault("SQLite can't commit what a full-text index has merged")
+            ? throw new PlainFault("plain SQLite can't commit after a full-text index merge")
             : code;
     }
 
@@ -191,7 +191,7 @@ internal sealed class PlainRun(
     {
         if (HasOtherRowId && !statement.IsReadOnly && sql.IndexOf("last_insert_rowid"u8) >= 0)
         {
-            throw new PlainFault("a statement writes a last rowid that isn't the machine's");
+            throw new PlainFault("a write uses a last_insert_rowid() that may differ from the state machine's");
         }
 
         if (

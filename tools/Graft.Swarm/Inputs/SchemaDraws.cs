@@ -36,7 +36,7 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
         " ON CONFLICT REPLACE",
     ];
 
-    private static readonly string[] OptionsOfFive =
+    private static readonly string[] Fts5Options =
     [
         "",
         ", c UNINDEXED",
@@ -51,7 +51,7 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
         ", a",
     ];
 
-    private static readonly string[] OptionsOfFour =
+    private static readonly string[] Fts4Options =
     [
         "",
         ", tokenize=porter",
@@ -217,7 +217,7 @@ internal sealed class SchemaDraws(SeededRandom random, ValueDraws values, Expres
 
     private string FullText(string name, bool isFive) =>
         $"CREATE VIRTUAL TABLE {Pick("", "", "IF NOT EXISTS ")}{name} USING "
-        + (isFive ? $"fts5(a, b{Pick(OptionsOfFive)})" : $"fts{Pick("3", "4")}(a, b{Pick(OptionsOfFour)})");
+        + (isFive ? $"fts5(a, b{Pick(Fts5Options)})" : $"fts{Pick("3", "4")}(a, b{Pick(Fts4Options)})");
 
     private string Pick(params ReadOnlySpan<string> choices) => choices[random.Next(0, choices.Length - 1)];
 }

@@ -54,6 +54,6 @@ internal sealed class DialoguePageWriter(MultiStepClient client) : IPageWriter
             }
         }
 
-        throw new OperationCanceledException("Nobody has taken it.");
+        throw new OperationCanceledException("No attempt to forward the command succeeded.");
     }
 }

@@ -51,7 +51,7 @@ internal static class ModelPage
         ulong content = BinaryPrimitives.ReadUInt64LittleEndian(from[ContentAt..]);
         Span<byte> whole = stackalloc byte[Size];
         Write(number, content, pages, whole);
-        ModelCheck.True(whole.SequenceEqual(from), $"page {number} of {pages} is one that SQLite has written");
+        ModelCheck.True(whole.SequenceEqual(from), $"page {number} of {pages} must be a page that SQLite wrote");
         return content;
     }
 

@@ -20,8 +20,8 @@ internal sealed class ProgramSubject
 
     private static readonly byte[] Question = Encoding.UTF8.GetBytes(Name);
 
-    private readonly List<(string Command, byte[] File)> _told = [];
-    private readonly List<(int Length, byte[] File)> _given = [];
+    private readonly List<(string Command, byte[] File)> _confirmedCommits = [];
+    private readonly List<(int Length, byte[] File)> _receivedFiles = [];
     private long _signsOfLife;
 
     /// <summary>The number of transactions that SQLite has confirmed, as counted by <see cref="Judge"/>.</summary>
@@ -112,7 +112,7 @@ internal sealed class ProgramSubject
     {
         Started++;
         client.Mark(file.Length > 0 ? "ProgramStarted" : "ProgramStartedWithoutFile");
-        var program = new ProgramWorld(client, run, Name, file, log, (command, told) => _told.Add((command, told)));
+        var program = new ProgramWorld(client, run, Name, file, log, (command, contents) => _confirmedCommits.Add((command, contents)));
         for (int left = client.Random.Next(1, 40); left > 0 && !program.IsOver; left--)
         {
             await program.WorkAsync(10);
@@ -135,7 +135,7 @@ internal sealed class ProgramSubject
     {
         (QueryResult asked, int length) = await client.AskAsync(Question, ReadConsistency.Linearizable);
         (ulong Run, bool HasEnded, byte[] File) answer = ProgramMachine.Read(asked.Answer);
-        _given.Add((length, answer.File));
+        _receivedFiles.Add((length, answer.File));
         return answer;
     }
 
@@ -145,16 +145,16 @@ internal sealed class ProgramSubject
     )
     {
         var expected = new List<(int Length, byte[] File, string What)>(
-            _given.Select(static given => (given.Length, given.File, "a program gets what the log has"))
+            _receivedFiles.Select(static given => (given.Length, given.File, "an application's file must match the log"))
         );
-        foreach ((string command, byte[] file) in _told)
+        foreach ((string command, byte[] file) in _confirmedCommits)
         {
             if (placeOf(command) is not { } place)
             {
-                return $"what SQLite has confirmed is in the log: {command}";
+                return $"a commit that SQLite confirmed must be in the log: {command}";
             }
 
-            expected.Add((place + 1, file, "what SQLite has confirmed is what the log has"));
+            expected.Add((place + 1, file, "a commit that SQLite confirmed must match the log"));
         }
 
         expected.Sort(static (one, other) => one.Length.CompareTo(other.Length));
@@ -172,11 +172,11 @@ internal sealed class ProgramSubject
 
             if (!plain[Name].AsSpan().SequenceEqual(file))
             {
-                return $"{what}: behind {until} commands";
+                return $"{what}: after {until} commands";
             }
         }
 
-        Confirmed += _told.Count;
+        Confirmed += _confirmedCommits.Count;
         return null;
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     private readonly PageRun _run;
     private readonly string _name;
     private readonly DialoguePageWriter _log;
-    private readonly Action<string, byte[]> _tell;
+    private readonly Action<string, byte[]> _onConfirmed;
     private readonly ModelFiles _files;
     private readonly List<ModelWriter> _writers = [];
     private readonly Queue<(MessageHeader Header, byte[] Body)> _messages = new();
@@ -39,7 +39,7 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     /// <param name="name">The database name.</param>
     /// <param name="file">The initial database file; empty if there was none.</param>
     /// <param name="log">The destination of the pages.</param>
-    /// <param name="tell">
+    /// <param name="onConfirmed">
     /// Called when SQLite confirms a commit, with the command's name and the exact database contents expected after it.
     /// </param>
     internal ProgramWorld(
@@ -48,10 +48,10 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
         string name,
         byte[] file,
         DialoguePageWriter log,
-        Action<string, byte[]> tell
+        Action<string, byte[]> onConfirmed
     )
     {
-        (_client, _run, _name, _log, _tell) = (client, run, name, log, tell);
+        (_client, _run, _name, _log, _onConfirmed) = (client, run, name, log, onConfirmed);
         Random = new Random(client.Random.Next(0, int.MaxValue - 1));
         _files = new ModelFiles(file);
         Guard = new DatabaseGuard(0, _files, this, this, isCopied: file.Length > 0);
@@ -107,7 +107,7 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
 
         if (!IsOver && _failed == 0)
         {
-            ModelCheck.True(!Guard.IsUnsettled, "a program that has ended leaves nothing to put right");
+            ModelCheck.True(!Guard.IsUnsettled, "the guard must have nothing left to repair after the application exits");
             Confirm();
         }
     }
@@ -124,7 +124,7 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     {
         if (_committed is not null)
         {
-            _tell(_committed, ModelPage.WriteFile(Database.ReadAll()));
+            _onConfirmed(_committed, ModelPage.WriteFile(Database.ReadAll()));
         }
     }
 
@@ -228,7 +228,7 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
             IsOver |= outcome == PageOutcome.RunIsOver;
             if (outcome == PageOutcome.Refused)
             {
-                ModelCheck.True(_log.IsDiskFull, $"what SQLite commits isn't refused: {_commit?.Reason}");
+                ModelCheck.True(_log.IsDiskFull, $"a SQLite commit must not be rejected unless a disk is full: {_commit?.Reason}");
                 _failed = header.Number;
             }
 

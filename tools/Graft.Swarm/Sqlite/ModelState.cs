@@ -37,10 +37,10 @@ internal sealed record ModelState
         foreach ((ModelStep step, SqlResult answer) in steps)
         {
             (state, string expected) = state.Run(step, IdIn(answer));
-            string came = Show(step, answer);
-            if (came != expected)
+            string actual = Show(step, answer);
+            if (actual != expected)
             {
-                wrong = $"'{step}' was answered '{came}', and '{expected}' is right";
+                wrong = $"'{step}' returned '{actual}', but '{expected}' was expected";
                 return state;
             }
         }
@@ -90,13 +90,13 @@ internal sealed record ModelState
             case StepKind.AddParent:
                 return id > 0 && !Parents.Contains(id)
                     ? (this with { Parents = Parents.Add(id) }, Row(id))
-                    : (this, "a rowid that is free");
+                    : (this, "an unused rowid");
             case StepKind.AddChild or StepKind.ReplaceChild when !Parents.Contains(one):
                 return (this, Error);
             case StepKind.AddChild or StepKind.ReplaceChild:
                 return id > 0 && !Children.ContainsKey(id)
                     ? (this with { Children = Children.Add(id, (one, two)) }, Row(id))
-                    : (this, "a rowid that is free");
+                    : (this, "an unused rowid");
             case StepKind.DropLastChild:
                 return Children.IsEmpty
                     ? (this, Changed(0))

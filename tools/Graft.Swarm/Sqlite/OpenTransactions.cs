@@ -16,7 +16,7 @@ internal sealed class OpenTransactions
     private const int ChangeEach = 120;
     private const int ChangedFor = 8;
 
-    private readonly List<Told> _told = [];
+    private readonly List<ObservedTransaction> _transactions = [];
     private readonly Queue<ReadOnlyMemory<byte>> _change = new();
 
     // Maps each encoded plain write to its steps.
@@ -81,7 +81,7 @@ internal sealed class OpenTransactions
     internal async Task RunAsync(MultiStepClient client)
     {
         SeededRandom random = client.Random;
-        var told = new Told();
+        var observed = new ObservedTransaction();
         var options = new SqlTransactionOptions
         {
             IdleMax = random.Chance(100) ? TimeSpan.FromMilliseconds(random.Next(1, 1000)) : TimeSpan.FromSeconds(30),
@@ -92,14 +92,14 @@ internal sealed class OpenTransactions
                 async (query, consistency, _) =>
                 {
                     (QueryResult result, int length) = await client.AskAsync(query, consistency);
-                    told.Began = consistency.Kind == ReadConsistencyKind.Linearizable ? length : told.Began;
+                    observed.Began = consistency.Kind == ReadConsistencyKind.Linearizable ? length : observed.Began;
                     return result;
                 },
-                async (command, _) => await client.WriteAsync(command, name => told.Name = name),
+                async (command, _) => await client.WriteAsync(command, name => observed.Name = name),
                 options
             );
-            _told.Add(told);
-            if (await AskAllAsync(client, transaction, told) && !random.Chance(100))
+            _transactions.Add(observed);
+            if (await AskAllAsync(client, transaction, observed) && !random.Chance(100))
             {
                 await transaction.CommitAsync();
                 client.Mark("TransactionCommitted");
@@ -133,16 +133,16 @@ internal sealed class OpenTransactions
         Func<string, int?> placeOf
     )
     {
-        var committed = new Dictionary<int, Told>();
-        foreach (Told told in _told)
+        var committed = new Dictionary<int, ObservedTransaction>();
+        foreach (ObservedTransaction observed in _transactions)
         {
-            if (told.Name is { } name && placeOf(name) is { } place)
+            if (observed.Name is { } name && placeOf(name) is { } place)
             {
-                committed.Add(place, told);
+                committed.Add(place, observed);
             }
         }
 
-        ILookup<int, Told> began = _told.ToLookup(static told => told.Began);
+        ILookup<int, ObservedTransaction> began = _transactions.ToLookup(static observed => observed.Began);
         var state = new ModelState();
         for (int length = 0; length <= applied.Count; length++)
         {
@@ -151,7 +151,7 @@ internal sealed class OpenTransactions
                 (ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> bytes) = applied[length - 1];
                 SqlAnswer answer = SqlWire.DecodeAnswer(bytes);
                 string? unequal = null;
-                if (committed.TryGetValue(length - 1, out Told? ended))
+                if (committed.TryGetValue(length - 1, out ObservedTransaction? ended))
                 {
                     bool isCommitted = answer.FirstFailure is null;
                     state = isCommitted ? state.Run(ended.Steps, out unequal) : state;
@@ -164,17 +164,17 @@ internal sealed class OpenTransactions
 
                 if (unequal is not null)
                 {
-                    return "what is committed holds at its place in the log: "
-                        + $"{ended?.Name} behind {length - 1}: {unequal}";
+                    return "committed statements must return the same results when replayed in log order: "
+                        + $"{ended?.Name} after {length - 1} commands: {unequal}";
                 }
             }
 
-            foreach (Told open in began[length])
+            foreach (ObservedTransaction open in began[length])
             {
                 state.Run(open.Steps, out string? wrong);
                 if (wrong is not null)
                 {
-                    return $"a transaction sees the state that it began with: {open.Name} behind {length}: {wrong}";
+                    return $"a transaction must see the state in which it began: {open.Name} after {length} commands: {wrong}";
                 }
             }
         }
@@ -182,7 +182,7 @@ internal sealed class OpenTransactions
         return null;
     }
 
-    private async Task<bool> AskAllAsync(MultiStepClient client, SqlTransaction transaction, Told told)
+    private async Task<bool> AskAllAsync(MultiStepClient client, SqlTransaction transaction, ObservedTransaction observed)
     {
         SeededRandom random = client.Random;
         long parent = random.Next(1, 9);
@@ -206,8 +206,8 @@ internal sealed class OpenTransactions
                 return false;
             }
 
-            told.Steps.AddRange(steps.Zip(answer.Results));
-            parent = told.Steps.FindLast(static step => step.Step.Kind == StepKind.AddParent).Answer is SqlChange added
+            observed.Steps.AddRange(steps.Zip(answer.Results));
+            parent = observed.Steps.FindLast(static step => step.Step.Kind == StepKind.AddParent).Answer is SqlChange added
                 ? added.LastRowId
                 : parent;
         }
@@ -221,7 +221,7 @@ internal sealed class OpenTransactions
         SqlAnswer? only = null;
         await foreach (SqlAnswer piece in stream.Pieces)
         {
-            only = only is null ? piece : throw new InvalidOperationException("One piece was expected.");
+            only = only is null ? piece : throw new InvalidOperationException("Expected a result with only one chunk.");
         }
 
         return only!;
@@ -248,7 +248,7 @@ internal sealed class OpenTransactions
         };
 
     /// <summary>A transaction as observed by its client.</summary>
-    private sealed class Told
+    private sealed class ObservedTransaction
     {
         /// <summary>The number of commands that had been applied to the state in which the transaction began.</summary>
         internal int Began { get; set; }

@@ -10,7 +10,7 @@ internal static class SqliteSubject
 {
     private const int ShownMax = 400;
 
-    private static readonly string[] Questions =
+    private static readonly string[] Queries =
     [
         "SELECT count(*), total(id) FROM a",
         "SELECT id, x, y, z FROM a ORDER BY id LIMIT 5",
@@ -87,7 +87,7 @@ internal static class SqliteSubject
 
     private static ReadOnlyMemory<byte> DrawQuery(SeededRandom random) =>
         SqlWire.Encode(
-            new SqlQuery([new SqlStatement(Questions[random.Next(0, Questions.Length - 1)])])
+            new SqlQuery([new SqlStatement(Queries[random.Next(0, Queries.Length - 1)])])
             {
                 User = SqliteRequests.DrawUser(random),
             }
@@ -95,18 +95,18 @@ internal static class SqliteSubject
 
     private static async ValueTask<string?> ExamineAsync(IStateMachine machine)
     {
-        byte[] question = SqlWire.Encode(new SqlQuery([new SqlStatement("PRAGMA integrity_check")]));
+        byte[] query = SqlWire.Encode(new SqlQuery([new SqlStatement("PRAGMA integrity_check")]));
         string verdict;
         try
         {
-            verdict = ShowAnswer(await machine.QueryAsync(question, CancellationToken.None));
+            verdict = ShowAnswer(await machine.QueryAsync(query, CancellationToken.None));
         }
-        catch (SqliteException unread)
-            when (ResultCode.Primary(unread.Code) is ResultCode.Corrupt or ResultCode.NotADatabase)
+        catch (SqliteException exception)
+            when (ResultCode.Primary(exception.Code) is ResultCode.Corrupt or ResultCode.NotADatabase)
         {
-            verdict = unread.Message;
+            verdict = exception.Message;
         }
-        catch (SqliteException unread) when (unread.Code == ResultCode.InputOutputRead)
+        catch (SqliteException exception) when (exception.Code == ResultCode.InputOutputRead)
         {
             // An injected read error says nothing about the state.
             return null;
@@ -175,7 +175,7 @@ internal static class SqliteSubject
     {
         SqlAnswer answer = SqlWire.DecodeAnswer(bytes);
         string text = answer.Refusal is { } refusal
-            ? $"refused: {refusal.Message}"
+            ? $"rejected: {refusal.Message}"
             : string.Join(" / ", answer.Results.Select(Show));
         return string.Create(
             CultureInfo.InvariantCulture,

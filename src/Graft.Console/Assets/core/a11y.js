@@ -7,7 +7,7 @@ const waiting = {};
 /**
  * Announces a message to screen readers. Of several messages in quick succession, only the last is announced.
  * @param {string} text
- * @param {'polite' | 'assertive'} [how] `assertive` interrupts the user; reserve it for cluster outages.
+ * @param {'polite' | 'assertive'} [how] `assertive` interrupts the user, so use it only for cluster outages.
  */
 export function announce(text, how = 'polite') {
   clearTimeout(waiting[how]);

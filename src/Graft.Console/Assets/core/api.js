@@ -18,7 +18,7 @@ export class ApiError extends Error {
     this.status = status;
     /** Whether the node appears to be running. If so, it may still serve reads from its local data. */
     this.isThere = true;
-    /** The outcome of a write: `rejected` had no effect, `unknown` may have taken effect. */
+    /** The outcome of a write: `rejected` means that nothing was applied, `unknown` that the write may have been. */
     this.outcome = headers?.get('X-Graft-Outcome') ?? null;
   }
 }
@@ -48,9 +48,9 @@ export const del = (path, options) => json('DELETE', path, options);
 export async function call(method, path, options = {}) {
   const { body, signal, timeout = 15000 } = options;
   const isPlain = body === undefined || typeof body === 'string' || body instanceof Blob;
-  const patience = new AbortController();
-  const timer = timeout > 0 ? setTimeout(() => patience.abort(), timeout) : undefined;
-  const stop = () => patience.abort();
+  const controller = new AbortController();
+  const timer = timeout > 0 ? setTimeout(() => controller.abort(), timeout) : undefined;
+  const stop = () => controller.abort();
   signal?.addEventListener('abort', stop);
   try {
     signal?.throwIfAborted();
@@ -62,7 +62,7 @@ export async function call(method, path, options = {}) {
         ...(isPlain ? {} : { 'Content-Type': 'application/json' }),
         ...options.headers,
       },
-      signal: patience.signal,
+      signal: controller.signal,
       cache: 'no-store',
     });
     if (!response.ok) {
@@ -83,21 +83,21 @@ export async function call(method, path, options = {}) {
       throw error;
     }
 
-    const silent = new ApiError(
-      patience.signal.aborted
-        ? `This node hasn't answered within ${timeout / 1000} s. It may have too much to do, or have lost its majority.`
-        : `This node (${location.host}) doesn't answer. It may have stopped, or the connection is lost.`,
+    const noResponse = new ApiError(
+      controller.signal.aborted
+        ? `The request timed out after ${timeout / 1000} s. This node may be overloaded, or may have lost quorum.`
+        : `Cannot reach this node (${location.host}). It may have stopped, or the network may be down.`,
       0,
     );
-    silent.isThere = patience.signal.aborted;
-    throw silent;
+    noResponse.isThere = controller.signal.aborted;
+    throw noResponse;
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener('abort', stop);
   }
 }
 
-/** @param {unknown} error Checked for being a cancellation, which needs no error message. */
+/** @param {unknown} error The error to test. A cancellation needs no error message. */
 export function isCancelled(error) {
   return error instanceof DOMException && error.name === 'AbortError';
 }
@@ -136,8 +136,8 @@ async function sentenceOf(response) {
   const text = (await response.text().catch(() => '')).trim();
   if (text.startsWith('{')) {
     try {
-      const answer = JSON.parse(text);
-      return answer.error ?? answer.results?.find((/** @type {any} */ each) => each.error)?.error ?? text;
+      const body = JSON.parse(text);
+      return body.error ?? body.results?.find((/** @type {any} */ each) => each.error)?.error ?? text;
     } catch {
       return text;
     }
@@ -148,8 +148,8 @@ async function sentenceOf(response) {
   return plain
     ? plain[0].toUpperCase() + plain.slice(1)
     : response.status === 401
-      ? 'Log in first.'
+      ? 'Authentication required. Log in first.'
       : response.status === 404
-        ? `This node's version doesn't have ${new URL(response.url).pathname}.`
-        : `The node has answered with the status ${response.status}, and no reason.`;
+        ? `This node's version of Graft does not support ${new URL(response.url).pathname}.`
+        : `The node responded with HTTP status ${response.status} and no error message.`;
 }

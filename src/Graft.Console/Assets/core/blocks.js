@@ -41,7 +41,7 @@ export function notice(level, ...children) {
   return h(`div.notice.${level}`, h('span.sign', { 'aria-hidden': 'true' }, signs[level]), h('div', children));
 }
 
-/** @param {string} text The error message. If it is long, all but the first sentences are collapsed. */
+/** @param {string} text The error message. In a long message, all but the first sentences are collapsed. */
 export function failure(text) {
   const [head, rest = ''] = /^(.{80,}?\.)\s+(.{80,})$/s.exec(text)?.slice(1) ?? [text];
   return [h('p', { role: 'alert' }, head), rest && h('details', h('summary', 'More'), h('p', rest))];
@@ -57,7 +57,7 @@ export function pending({ data, error, isBusy, at, reload }) {
     ? notice(
         'error',
         failure(sentence(error)),
-        data !== null && h('p', `What you see is from ${ago(at)}.`),
+        data !== null && h('p', `The data shown was last updated ${ago(at)}.`),
         h('button.small', { type: 'button', disabled: isBusy, onclick: reload }, 'Try again'),
       )
     : data === null
@@ -84,7 +84,7 @@ export function when(time) {
  */
 
 /**
- * Renders a table. On phones each row is a card: the first cell is its title, and the others are labelled with their
+ * Renders a table. On phones each row is a card: the first cell is the title, and the others are labeled with their
  * column name.
  * @template T
  * @param {{ label: string, columns: Column<T>[], rows: T[], key: (row: T) => string | number, empty?: string,

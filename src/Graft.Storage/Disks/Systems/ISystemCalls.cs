@@ -44,13 +44,13 @@ internal unsafe interface ISystemCalls
     SystemResult Lock(SafeFileHandle handle);
 
     /// <summary>
-    /// Releases a lock before its handle is closed. Between fork and exec, a child process holds copies of all our
-    /// handles, so closing ours alone could leave the lock held for that long.
+    /// Releases a lock before the handle is closed. Between fork and exec, a child process holds copies of all our
+    /// handles, so closing only our copy could leave the lock held until the child calls exec.
     /// </summary>
     SystemResult Unlock(SafeFileHandle handle);
 
     /// <summary>Opens a handle on which fsync must fail.</summary>
-    /// <param name="file">An existing file of ours, for platforms that need one.</param>
+    /// <param name="file">The path of an existing file that this process can open, for platforms that need one.</param>
     /// <param name="handle">The opened handle.</param>
     SystemResult OpenUnflushable(string file, out SafeFileHandle handle);
 

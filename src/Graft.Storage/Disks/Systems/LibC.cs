@@ -4,12 +4,14 @@ using Microsoft.Win32.SafeHandles;
 namespace Graft.Storage;
 
 /// <summary>
-/// C library imports for a 64-bit process. Each call keeps its handle open, because a descriptor closed during a write
-/// could be reused for another file.
+/// C library imports for a 64-bit process. The imports take a safe handle, which stays open for the duration of the
+/// call, because a descriptor closed during a write could be reused for another file.
 /// </summary>
 internal static unsafe partial class LibC
 {
-    /// <summary>On Arm64 macOS this can't pass <paramref name="mode"/>; use <see cref="OpenAppleArm"/> there.</summary>
+    /// <summary>
+    /// On Arm64 macOS this import can't pass <paramref name="mode"/>; use <see cref="OpenAppleArm"/> there.
+    /// </summary>
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int Open(string path, int flags, int mode);
 

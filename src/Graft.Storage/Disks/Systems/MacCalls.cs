@@ -26,15 +26,16 @@ internal sealed class MacCalls : UnixCalls
 
     private protected override int WouldBlock => 35;
 
-    // On macOS, fsync(2) leaves the data in the drive's cache, where a power failure loses it. So don't fall back to it
-    // if F_FULLFSYNC fails.
+    // On macOS, fsync(2) leaves the data in the drive's cache, which is lost in a power failure. So don't fall back to
+    // fsync if F_FULLFSYNC fails.
     public override SystemResult Flush(SafeFileHandle handle) => Result(LibC.Control(handle, F_FULLFSYNC));
 
     public override SystemResult FlushDirectory(SafeFileHandle handle) => Result(LibC.Control(handle, F_FULLFSYNC));
 
     public override string Describe(int error) =>
         error is ENOTSUP or ENOTTY
-            ? $"{base.Describe(error)}. If this was a flush: the file system has no F_FULLFSYNC, and without it nothing is durable there"
+            ? $"{base.Describe(error)}. If the failed call was a flush, the file system doesn't support "
+                + "F_FULLFSYNC, which is required for durable writes"
             : base.Describe(error);
 
     private protected override long Open(string path, int flags) =>

@@ -7,15 +7,15 @@ internal static class SystemCalls
 
     private static ISystemCalls Choose()
     {
-        // The imports declare offsets as 64 bits, which off_t need not be in a 32-bit process.
+        // The imports declare file offsets as 64-bit values, but off_t may be smaller in a 32-bit process.
         if (!Environment.Is64BitProcess)
         {
-            throw new PlatformNotSupportedException("Graft stores its data only in a 64-bit process.");
+            throw new PlatformNotSupportedException("Graft storage requires a 64-bit process.");
         }
 
         return OperatingSystem.IsLinux() ? new LinuxCalls()
             : OperatingSystem.IsMacOS() ? new MacCalls()
             : OperatingSystem.IsWindows() ? new WindowsCalls()
-            : throw new PlatformNotSupportedException("Graft stores its data on Linux, macOS and Windows.");
+            : throw new PlatformNotSupportedException("Graft storage is supported only on Linux, macOS and Windows.");
     }
 }

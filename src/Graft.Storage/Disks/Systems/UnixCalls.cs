@@ -115,8 +115,8 @@ internal abstract unsafe class UnixCalls : ISystemCalls
             _ => DiskError.Failed,
         };
 
-    // fsync(2) returns EROFS or EINVAL if it is unsupported. For example, squashfs has no fsync, so Linux returns
-    // EINVAL (vfs_fsync_range in fs/sync.c).
+    // fsync(2) returns EROFS or EINVAL if the file system doesn't support the call. For example, squashfs has no fsync,
+    // so Linux returns EINVAL (vfs_fsync_range in fs/sync.c).
     public bool HasNoFlush(int error) => error is EINVAL or EROFS;
 
     public virtual string Describe(int error) => $"{Marshal.GetPInvokeErrorMessage(error)} (errno {error})";

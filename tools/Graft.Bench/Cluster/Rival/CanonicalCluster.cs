@@ -11,7 +11,7 @@ internal sealed class CanonicalCluster : IMeasuredCluster
 {
     private const string Leads = "leads";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly List<Process> _servers = [];
     private readonly bool _isTogether;
@@ -49,27 +49,27 @@ internal sealed class CanonicalCluster : IMeasuredCluster
                     RedirectStandardInput = true,
                     RedirectStandardOutput = true,
                 };
-                cluster._servers.Add(Process.Start(start) ?? throw new IOException($"{script} was not started."));
+                cluster._servers.Add(Process.Start(start) ?? throw new IOException($"Failed to start {script}."));
             }
 
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            patience.CancelAfter(Patience);
-            Task<string?>[] said =
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(Timeout);
+            Task<string?>[] firstLines =
             [
-                .. cluster._servers.Select(server => server.StandardOutput.ReadLineAsync(patience.Token).AsTask()),
+                .. cluster._servers.Select(server => server.StandardOutput.ReadLineAsync(timeout.Token).AsTask()),
             ];
-            Task<string?> first = await Task.WhenAny(said);
+            Task<string?> first = await Task.WhenAny(firstLines);
             cluster._leader =
                 await first == Leads
-                    ? cluster._servers[Array.IndexOf(said, first)]
-                    : throw new IOException("A server of canonical/raft has ended.");
+                    ? cluster._servers[Array.IndexOf(firstLines, first)]
+                    : throw new IOException("A canonical/raft server exited unexpectedly.");
             return cluster;
         }
         catch (Exception failure)
         {
             await cluster.DisposeAsync();
             throw failure is OperationCanceledException && !cancellation.IsCancellationRequested
-                ? new IOException($"Nobody leads canonical/raft after {Patience.TotalSeconds:0} s.", failure)
+                ? new IOException($"canonical/raft elected no leader within {Timeout.TotalSeconds:0} s.", failure)
                 : failure;
         }
     }
@@ -87,7 +87,7 @@ internal sealed class CanonicalCluster : IMeasuredCluster
                 cancellation
             )
             : throw new BenchmarkFailedException(
-                "canonical/raft is a library that writes: --inside compares with it, without --read."
+                "canonical/raft can be measured only with in-process writes. Use --inside, without --read."
             );
 
     public async ValueTask DisposeAsync()

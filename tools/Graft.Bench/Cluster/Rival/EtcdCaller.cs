@@ -49,7 +49,7 @@ internal sealed class EtcdCaller : IMeasuredCaller
             T answer = await _member.CallAsync(method, frame, parser, CancellationToken.None).WaitAsync(Timeout);
             return isRight(answer)
                 ? new CallEnd(CallOutcome.Done, default, "")
-                : new CallEnd(CallOutcome.Rejected, default, "The key isn't there.");
+                : new CallEnd(CallOutcome.Rejected, default, "The key is missing or its value has the wrong size.");
         }
         catch (EtcdCallException error)
         {

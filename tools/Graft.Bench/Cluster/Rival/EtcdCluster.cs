@@ -9,7 +9,7 @@ internal sealed class EtcdCluster : IMeasuredCluster
 {
     private const string Flushes = "\netcd_disk_wal_fsync_duration_seconds_count ";
 
-    private static readonly byte[] Ask = EtcdConnection.Frame(new StatusRequest());
+    private static readonly byte[] StatusFrame = EtcdConnection.Frame(new StatusRequest());
 
     private readonly List<EtcdMember> _members = [];
     private int _leader;
@@ -92,7 +92,7 @@ internal sealed class EtcdCluster : IMeasuredCluster
         string metrics = await _members[_leader].Connection.MetricsAsync();
         int at = metrics.IndexOf(Flushes, StringComparison.Ordinal);
         return at < 0
-            ? throw new BenchmarkFailedException($"etcd's metrics don't have{Flushes.Replace('\n', ' ')}.")
+            ? throw new BenchmarkFailedException($"etcd doesn't report the metric{Flushes.Replace('\n', ' ')}.")
             : (long)double.Parse(metrics[(at + Flushes.Length)..].Split('\n')[0], CultureInfo.InvariantCulture);
     }
 
@@ -100,9 +100,9 @@ internal sealed class EtcdCluster : IMeasuredCluster
         load switch
         {
             { IsInside: true } => throw new BenchmarkFailedException(
-                "etcd is a server: nobody can call it from within its process."
+                "etcd is a standalone server and doesn't support --inside."
             ),
-            { Read: "lease" } => throw new BenchmarkFailedException("etcd has no reads by lease."),
+            { Read: "lease" } => throw new BenchmarkFailedException("etcd doesn't support lease reads."),
             _ => new OutsideLoad(load, each => new EtcdCaller(
                 (ulong)each + 1,
                 _members[load.IsSpread ? each % _members.Count : _leader].Connection,
@@ -123,22 +123,22 @@ internal sealed class EtcdCluster : IMeasuredCluster
     {
         for (int attempt = 0; attempt < 300; attempt++)
         {
-            StatusResponse?[] said = await Task.WhenAll(_members.Select(member => StatusAsync(member, cancellation)));
-            int leader = Array.FindIndex(said, status => status is not null && status.Leader == status.Header.MemberId);
-            if (leader >= 0 && Array.TrueForAll(said, status => status?.Leader == said[leader]!.Leader))
+            StatusResponse?[] statuses = await Task.WhenAll(_members.Select(member => StatusAsync(member, cancellation)));
+            int leader = Array.FindIndex(statuses, status => status is not null && status.Leader == status.Header.MemberId);
+            if (leader >= 0 && Array.TrueForAll(statuses, status => status?.Leader == statuses[leader]!.Leader))
             {
                 return leader;
             }
 
             if (_members.Exists(static member => member.HasExited))
             {
-                throw new IOException("A member of etcd has ended.");
+                throw new IOException("An etcd member exited unexpectedly.");
             }
 
             await Task.Delay(100, cancellation);
         }
 
-        throw new BenchmarkFailedException("Nobody leads etcd after 30 s.");
+        throw new BenchmarkFailedException("The etcd members didn't agree on a leader within 30 s.");
     }
 
     private static async Task<StatusResponse?> StatusAsync(EtcdMember member, CancellationToken cancellation)
@@ -147,7 +147,7 @@ internal sealed class EtcdCluster : IMeasuredCluster
         {
             return await member.Connection.CallAsync(
                 member.Connection.Status,
-                Ask,
+                StatusFrame,
                 StatusResponse.Parser,
                 cancellation
             );

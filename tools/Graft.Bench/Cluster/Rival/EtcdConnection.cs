@@ -84,7 +84,7 @@ internal sealed class EtcdConnection(int port) : IDisposable
             && body[0] == 0
             && BinaryPrimitives.ReadInt32BigEndian(body.AsSpan(1)) == body.Length - HeadBytes
             ? parser.ParseFrom(body.AsSpan(HeadBytes))
-            : throw new EtcdCallException(status, $"The answer of {body.Length} bytes is no message.");
+            : throw new EtcdCallException(status, $"The response of {body.Length} bytes is not a valid gRPC message.");
     }
 
     /// <summary>Returns the member's metrics in the Prometheus text format.</summary>

@@ -42,7 +42,7 @@ internal sealed class EtcdMember : IAsyncDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         };
-        var member = new EtcdMember(Process.Start(start) ?? throw new IOException($"{script} was not started."), port);
+        var member = new EtcdMember(Process.Start(start) ?? throw new IOException($"Failed to start {script}."), port);
         try
         {
             string? id = await member._script.StandardOutput.ReadLineAsync(cancellation);
@@ -53,7 +53,7 @@ internal sealed class EtcdMember : IAsyncDisposable
         {
             await member.DisposeAsync();
             throw failure is FormatException or ArgumentException
-                ? new IOException("etcd ended at once.", failure)
+                ? new IOException("etcd exited immediately after starting.", failure)
                 : failure;
         }
     }

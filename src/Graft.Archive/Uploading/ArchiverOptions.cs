@@ -1,0 +1,24 @@
+namespace Graft.Archive;
+
+/// <summary>The options of a <see cref="ClusterArchiver"/>.</summary>
+internal sealed record ArchiverOptions
+{
+    /// <summary>The default window for point-in-time recovery.</summary>
+    internal static readonly TimeSpan RetentionDefault = TimeSpan.FromDays(30);
+
+    internal TimeSpan Retention { get; init; } = RetentionDefault;
+
+    /// <summary>
+    /// A conflict that an earlier run of this node detected: another cluster writes to the archive. If set, the
+    /// archiver neither reads nor writes.
+    /// </summary>
+    internal Refusal? Refused { get; init; }
+
+    /// <summary>Called once when such a conflict is detected.</summary>
+    internal Action<Refusal>? OnRefused { get; init; }
+}
+
+/// <summary>Records that another cluster writes to the archive, so this one must not.</summary>
+/// <param name="Why">A description of the conflict and the remedy.</param>
+/// <param name="Since">When the conflict was detected.</param>
+internal sealed record Refusal(string Why, DateTimeOffset Since);

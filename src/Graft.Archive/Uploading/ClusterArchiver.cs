@@ -1,0 +1,264 @@
+using System.Collections.Immutable;
+using Graft.Consensus;
+using Graft.Storage;
+
+namespace Graft.Archive;
+
+/// <summary>Performs this node's share of archiving a cluster's log and state.</summary>
+/// <remarks>
+/// <para>
+/// Tails, sealed segments and base snapshots are uploaded by separate loops, so a large upload doesn't delay the newest
+/// entries. The archiver never blocks the node.
+/// </para>
+/// <para>Thread-safe.</para>
+/// </remarks>
+internal sealed class ClusterArchiver : IAsyncDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaintenanceInterval = TimeSpan.FromSeconds(5);
+
+    // How long a stopping node may spend uploading the newest entries.
+    private static readonly TimeSpan FinalUploadTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly ArchiveLocation _archive;
+    private readonly Func<IReadOnlyList<IArchivedGroup>> _groups;
+    private readonly LogRetentionFloor _retentionFloor;
+    private readonly ArchiverOptions _options;
+    private readonly TimeProvider _time;
+    private readonly TailSender _tails;
+    private readonly Dictionary<GroupId, ArchiveMaintenance> _maintenance = [];
+    private readonly FailureTracker[] _failures = [new(), new(), new()];
+    private readonly CancellationTokenSource _ending = new();
+    private readonly Task[] _loops;
+    private ImmutableDictionary<GroupId, GroupSender> _senders = ImmutableDictionary<GroupId, GroupSender>.Empty;
+    private DateTimeOffset _nextComparison;
+    private Refusal? _refused;
+
+    // When the oldest entry that isn't archived yet began waiting, in UTC ticks. Zero if no entries are waiting.
+    private long _waitingSince;
+
+    /// <summary>Creates and immediately starts the archiver.</summary>
+    /// <param name="archive">The archive.</param>
+    /// <param name="node">This node.</param>
+    /// <param name="groups">Returns this node's groups that should be archived.</param>
+    /// <param name="retentionFloor">Updated with the entries that the node's log must retain.</param>
+    /// <param name="options">The configuration.</param>
+    /// <param name="time">The clock.</param>
+    internal ClusterArchiver(
+        ArchiveLocation archive,
+        NodeId node,
+        Func<IReadOnlyList<IArchivedGroup>> groups,
+        LogRetentionFloor retentionFloor,
+        ArchiverOptions options,
+        TimeProvider time
+    )
+    {
+        (_archive, _groups, _retentionFloor, _options, _time) = (archive, groups, retentionFloor, options, time);
+        (_tails, _refused) = (new TailSender(archive, node, time), options.Refused);
+        if (_refused is not null)
+        {
+            retentionFloor.End();
+        }
+
+        _loops =
+        [
+            RepeatAsync(_failures[0], SendAsync),
+            RepeatAsync(_failures[1], SealAsync),
+            RepeatAsync(_failures[2], MaintainAsync),
+        ];
+    }
+
+    /// <summary>The current archiving status.</summary>
+    internal ArchiveHealth Health
+    {
+        get
+        {
+            DateTimeOffset now = _time.GetUtcNow();
+            long waiting = Volatile.Read(ref _waitingSince);
+            DateTimeOffset? since = waiting == 0 ? null : new(waiting, TimeSpan.Zero);
+            TimeSpan behind = since is { } oldest ? now - oldest : TimeSpan.Zero;
+            if (Volatile.Read(ref _refused) is { } refused)
+            {
+                return new(behind, refused.Since, refused.Why);
+            }
+
+            (DateTimeOffset Since, string Why, bool HasWorked)? failure = _failures
+                .Select(static each => each.Now)
+                .Where(static each => each is not null)
+                .MinBy(static each => each!.Value.Since);
+            return failure is var (begin, reason, hasWorked) && (!hasWorked || now - begin >= ArchiveHealth.GracePeriod)
+                    ? new(behind, begin, reason)
+                : behind >= ArchiveHealth.GracePeriod
+                    ? new(
+                        behind,
+                        since,
+                        $"Archiving is falling behind: {_archive.Store.Location} is not responding, or uploads are "
+                            + "slower than the log grows."
+                    )
+                : new(behind, null, "");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Cancel();
+        foreach (Task loop in _loops)
+        {
+            await loop;
+        }
+
+        // Upload the remaining entries, so that the final writes are archived even if this is the last node to stop.
+        try
+        {
+            using var timeout = new CancellationTokenSource(FinalUploadTimeout, _time);
+            while (
+                Volatile.Read(ref _refused) is null
+                && await _tails.SendAsync([.. _senders.Values], static () => { }, timeout.Token)
+            ) { }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException || IsExpected(exception))
+        {
+            // The entries are still in the log.
+        }
+
+        _ending.Dispose();
+    }
+
+    // A separate method, because in an async method the analyzers require CancelAsync, which runs the callbacks outside
+    // the current synchronization context.
+    private void Cancel() => _ending.Cancel();
+
+    private static bool IsExpected(Exception failure) =>
+        failure
+            is ArchiveException
+                or ArchiveConflictException
+                or GraftException
+                or SnapshotException
+                or DiskException
+                or StorageFailedException
+                or NotSupportedException;
+
+    private async Task RepeatAsync(FailureTracker failures, Func<CancellationToken, Task<TimeSpan>> work)
+    {
+        int failureCount = 0;
+        while (!_ending.IsCancellationRequested && Volatile.Read(ref _refused) is null)
+        {
+            TimeSpan pause;
+            try
+            {
+                pause = await work(_ending.Token);
+                failures.Succeed();
+                failureCount = 0;
+            }
+            catch (OperationCanceledException) when (_ending.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (ArchiveConflictException other)
+            {
+                Refuse(other);
+                return;
+            }
+            catch (GraftException)
+            {
+                // There is no leader, or leadership has moved. That isn't an archive failure.
+                pause = Interval;
+            }
+            catch (Exception failure) when (IsExpected(failure))
+            {
+                failures.Fail(failure.Message, _time.GetUtcNow());
+                pause = Pauses.After(failureCount++);
+            }
+
+            if (pause > TimeSpan.Zero)
+            {
+                await _time.PauseAsync(pause, _ending.Token);
+            }
+        }
+    }
+
+    private void Refuse(ArchiveConflictException other)
+    {
+        string reason =
+            $"{other.Message} This cluster has stopped archiving. If this cluster is the copy, such as a staging "
+            + "system, restart its nodes with a different --archive or without one. If this cluster is the "
+            + "original, stop the copy and restart these nodes with a new --archive as soon as possible. "
+            + "Until then, new writes are not archived.";
+        var refusal = new Refusal(reason, _time.GetUtcNow());
+        if (Interlocked.CompareExchange(ref _refused, refusal, null) is null)
+        {
+            _retentionFloor.End();
+            _options.OnRefused?.Invoke(refusal);
+        }
+    }
+
+    private async Task<TimeSpan> SendAsync(CancellationToken cancellation)
+    {
+        DateTimeOffset begun = _time.GetUtcNow();
+        ImmutableDictionary<GroupId, GroupSender> leading = ImmutableDictionary<GroupId, GroupSender>.Empty;
+        foreach (IArchivedGroup group in _groups().Where(static group => group.IsLeader))
+        {
+            leading = leading.Add(
+                group.Id,
+                _senders.TryGetValue(group.Id, out GroupSender? known) && known.Epoch == group.Epoch
+                    ? known
+                    : await GroupSender.BeginAsync(_archive, group, _time, cancellation)
+            );
+        }
+
+        Volatile.Write(ref _senders, leading);
+        bool isWaiting = false;
+        bool hasMore = await _tails.SendAsync(
+            [.. leading.Values],
+            () =>
+            {
+                isWaiting = true;
+                Interlocked.CompareExchange(ref _waitingSince, begun.UtcTicks, 0);
+            },
+            cancellation
+        );
+        Volatile.Write(ref _waitingSince, isWaiting && hasMore ? begun.UtcTicks : 0);
+        return hasMore ? TimeSpan.Zero : Interval;
+    }
+
+    private async Task<TimeSpan> SealAsync(CancellationToken cancellation)
+    {
+        ImmutableDictionary<GroupId, GroupSender> senders = Volatile.Read(ref _senders);
+        foreach (GroupSender sender in senders.Values)
+        {
+            while (sender.Progress.IsSealDue(_time.GetUtcNow()))
+            {
+                await sender.SealAsync(cancellation);
+            }
+        }
+
+        await _tails.DeleteSealedAsync(senders, cancellation);
+        if (_time.GetUtcNow() >= _nextComparison)
+        {
+            _nextComparison = _time.GetUtcNow() + ComparisonInterval;
+            await _tails.CompareOthersAsync(
+                [.. _groups().Where(group => senders.ContainsKey(group.Id) && group.IsLeader)],
+                cancellation
+            );
+        }
+
+        return Interval;
+    }
+
+    private async Task<TimeSpan> MaintainAsync(CancellationToken cancellation)
+    {
+        foreach (IArchivedGroup group in _groups())
+        {
+            if (!_maintenance.TryGetValue(group.Id, out ArchiveMaintenance? maintenance))
+            {
+                maintenance = new ArchiveMaintenance(_archive, group, _retentionFloor, _options.Retention, _time);
+                _maintenance.Add(group.Id, maintenance);
+            }
+
+            await maintenance.PollAsync(_tails.IsOwn, cancellation);
+        }
+
+        return MaintenanceInterval;
+    }
+}

@@ -1,0 +1,92 @@
+using Graft.Consensus;
+
+namespace Graft.Archive;
+
+/// <summary>
+/// Verifies, before any upload, that an archive belongs to this cluster and not to a copy of this cluster.
+/// </summary>
+/// <remarks>
+/// Entries with the same index and term are identical, as are all earlier ones. So comparing the newest objects is
+/// enough.
+/// </remarks>
+internal static class CopyCheck
+{
+    private const int TailsCompared = 4;
+
+    /// <summary>Compares a group's newest archived entries with this node's log.</summary>
+    /// <param name="archive">The archive.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="found">The listing of the group's objects.</param>
+    /// <param name="isOwnTail">
+    /// Returns whether this node uploaded a given tail. Such tails aren't read back.
+    /// </param>
+    /// <param name="cancellation">Cancels the check.</param>
+    /// <returns>The group's history for the current epoch, or null if there is none.</returns>
+    /// <exception cref="ArchiveConflictException">The archive has entries that this cluster doesn't.</exception>
+    /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
+    internal static async Task<GroupHistory?> RunAsync(
+        ArchiveLocation archive,
+        IArchivedGroup group,
+        Inventory found,
+        Func<string, bool> isOwnTail,
+        CancellationToken cancellation
+    )
+    {
+        Epoch epoch = group.Epoch;
+        GroupHistory? history = found.Histories.FirstOrDefault(each => each.Epoch == epoch);
+        List<StoredObject> tails = await archive.Store.ListAllAsync(ObjectName.OfTails(archive.Cluster), cancellation);
+        List<string> names =
+        [
+            .. tails.TakeLast(TailsCompared).Select(static tail => tail.Name).Where(name => !isOwnTail(name)),
+        ];
+        if (history?.Pieces.MaxBy(static piece => piece.Last) is { } newest)
+        {
+            names.Add(newest.Object.ToString());
+        }
+
+        await CompareAsync(archive, [group], names, cancellation);
+        return found.Histories.FirstOrDefault(each => each.Epoch.Number > epoch.Number) is { } later
+            ? throw new ArchiveConflictException($"epoch {later.Epoch.Number}")
+            : history;
+    }
+
+    /// <summary>Compares objects with this node's log.</summary>
+    /// <param name="archive">The archive.</param>
+    /// <param name="groups">The groups to compare. Other groups' entries are ignored.</param>
+    /// <param name="names">Tails and sealed segments that were listed before this call.</param>
+    /// <param name="cancellation">Cancels the check.</param>
+    /// <inheritdoc cref="RunAsync" path="/exception"/>
+    internal static async Task CompareAsync(
+        ArchiveLocation archive,
+        IReadOnlyList<IArchivedGroup> groups,
+        IReadOnlyList<string> names,
+        CancellationToken cancellation
+    )
+    {
+        var runs = new List<(string Name, LogRun Run)>();
+        foreach (string name in names)
+        {
+            runs.AddRange((await archive.FindRunsAsync(name, cancellation)).Select(run => (name, run)));
+        }
+
+        foreach (IArchivedGroup group in groups)
+        {
+            (string Name, LogRun Run)[] own = [.. runs.Where(each => each.Run.Group == group.Id)];
+            if (own.Length == 0)
+            {
+                continue;
+            }
+
+            // Confirm the commit index after the listing, so that the index covers every entry that another leader had
+            // archived by then.
+            LogIndex committed = await group.ConfirmAsync(cancellation);
+            foreach ((string name, LogRun run) in own)
+            {
+                if (await ArchiveLogComparer.HasAsync(group, run, committed, cancellation) == false)
+                {
+                    throw new ArchiveConflictException(name);
+                }
+            }
+        }
+    }
+}

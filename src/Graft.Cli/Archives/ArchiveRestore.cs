@@ -1,0 +1,104 @@
+using System.CommandLine;
+using Graft.Archive;
+
+namespace Graft.Cli;
+
+/// <summary>
+/// The part of <c>graft restore</c> that restores from an archive: selects the restore point and the output file.
+/// </summary>
+internal sealed class ArchiveRestore
+{
+    private readonly ArchiveInput _input = new();
+
+    private readonly Option<string?> _before = new("--before")
+    {
+        Description = "Restore an archive to just before this log entry (see graft archive find)",
+        HelpName = "entry",
+    };
+
+    private readonly Option<string?> _at = new("--at")
+    {
+        Description = "Restore an archive to this UTC time, or a relative one such as 2h (two hours ago)",
+        HelpName = "time",
+    };
+
+    private readonly Option<string?> _to = new("--to")
+    {
+        Description = "Restore an archive to this new file without changing the cluster",
+        HelpName = "path",
+    };
+
+    internal void AddTo(GraftVerb verb)
+    {
+        verb.Options.Add(_before);
+        verb.Options.Add(_at);
+        verb.Options.Add(_to);
+        _input.AddTo(verb);
+    }
+
+    /// <summary>Whether the argument refers to an archive rather than a file.</summary>
+    /// <exception cref="FailureException">An archive-only flag was used with a file.</exception>
+    internal bool IsArchiveRestore(Invocation run, string given)
+    {
+        Option<string?>? typed = Array.Find([_before, _at, _to], option => run.Typed.GetValue(option) is not null);
+        return typed is null || !File.Exists(given)
+            ? typed is not null || ArchiveInput.IsArchive(given)
+            : throw Failure.Usage(
+                $"{typed.Name} can only be used with an archive, but '{given}' is a file",
+                "graft help continuous-backup"
+            );
+    }
+
+    /// <summary>Whether to restore to a file only, leaving the cluster unchanged.</summary>
+    internal bool IsToFile(Invocation run) => run.Typed.GetValue(_to) is not null;
+
+    /// <summary>Restores to the file given by <c>--to</c> and prints the result.</summary>
+    internal async Task<int> WriteAsync(Invocation run, string url, CancellationToken cancellation)
+    {
+        string path = run.Typed.GetValue(_to)!;
+        Backup.ThrowIfExists(path, replaces: false, "choose a different path; nothing was written");
+        RestoredDatabase restored = await WriteAsync(run, url, path, cancellation);
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("RestoredMoment", json =>
+                {
+                    json.WriteString("file", path);
+                    json.WriteNumber("bytes", restored.Database.Bytes);
+                    json.WriteNumber("tables", restored.Database.Tables.Count);
+                    json.WriteNumber("rows", restored.Database.Rows);
+                    json.WriteString("cluster", restored.Source.Cluster.ToString());
+                    json.WriteNumber("entry", restored.Last.Value);
+                    json.WriteString("time", RestorePointText.ForScripts(restored.Time));
+                    json.WriteBoolean("archiveEnds", restored.IsEnd);
+                })
+            : run.IsQuiet ? ""
+            : $"{path}  {restored.Database.Summary}\ncontains {restored.Place}\n"
+        );
+        return 0;
+    }
+
+    /// <summary>Restores the selected restore point to the given path.</summary>
+    internal async Task<RestoredDatabase> WriteAsync(
+        Invocation run,
+        string url,
+        string path,
+        CancellationToken cancellation
+    )
+    {
+        RestorePoint restorePoint = RestorePointText.Read(run, _before, _at);
+        using OpenArchive archive = _input.Open(run, url);
+        RestoredDatabase restored = await RestoredDatabase.WriteAsync(
+            run,
+            archive,
+            _input,
+            restorePoint,
+            path,
+            cancellation
+        );
+        if (restored.IsEnd)
+        {
+            run.Inform("the archive ends before the requested time; any later writes are not included");
+        }
+
+        return restored;
+    }
+}

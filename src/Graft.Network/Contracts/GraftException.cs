@@ -1,0 +1,16 @@
+namespace Graft;
+
+/// <summary>
+/// The base class for failed calls. Each derived type defines the guarantees about the call's outcome.
+/// </summary>
+public abstract class GraftException : Exception
+{
+    /// <param name="message">A description of the failure and of the call's outcome.</param>
+    protected GraftException(string message)
+        : base(message) { }
+
+    /// <param name="message">A description of the failure and of the call's outcome.</param>
+    /// <param name="inner">The underlying exception.</param>
+    protected GraftException(string message, Exception inner)
+        : base(message, inner) { }
+}

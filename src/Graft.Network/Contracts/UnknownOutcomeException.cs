@@ -1,0 +1,32 @@
+namespace Graft;
+
+/// <summary>
+/// The outcome of a command is unknown: the command may have been appended to a log, and may or may not take effect,
+/// now or later.
+/// </summary>
+/// <remarks>
+/// Do not resend a non-idempotent command as a new command. Either pass <see cref="Write"/> to <c>ResolveAsync</c>, or
+/// resend the command in the same session with the same sequence number, in which case it takes effect exactly once.
+/// </remarks>
+/// <param name="message">A description of the failure.</param>
+/// <param name="write">Identifies the command.</param>
+public sealed class UnknownOutcomeException(string message, WriteId write) : GraftException(message)
+{
+    /// <summary>
+    /// Gets the command's id, for <c>ResolveAsync</c>. A membership change may have neither a sequence number nor a log
+    /// position; inspect the configuration instead.
+    /// </summary>
+    public WriteId Write { get; } = write;
+
+    /// <summary>
+    /// Whether the command took effect but the result was too large to transmit or retain. A retry fails in the same
+    /// way.
+    /// </summary>
+    public bool IsAnswerLost { get; init; }
+
+    /// <summary>
+    /// Whether the group no longer remembers the command's sequence number, so the outcome cannot be determined. A
+    /// retry fails in the same way.
+    /// </summary>
+    public bool IsForgotten { get; init; }
+}

@@ -1,0 +1,14 @@
+using System.Globalization;
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>Identifies a command by log position, by session and sequence number, or both.</summary>
+/// <param name="Entry">The log entry, or zero if unknown.</param>
+/// <param name="Session">The session, or zero if there is none.</param>
+/// <param name="Sequence">The sequence number within the session.</param>
+public readonly record struct WriteId(EntryId Entry, ulong Session, ulong Sequence)
+{
+    public override string ToString() =>
+        Session == 0 ? Entry.ToString() : string.Create(CultureInfo.InvariantCulture, $"s{Session}#{Sequence} {Entry}");
+}

@@ -1,0 +1,85 @@
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Server;
+
+/// <summary>The identity and permissions of a request's sender.</summary>
+/// <param name="Name">The name used in error messages. For a user, the username.</param>
+/// <param name="Rights">The caller's permissions.</param>
+/// <param name="Login">The login that the caller presented, or null if none is required.</param>
+/// <param name="ProvedBy">The verifier that authenticated the login.</param>
+internal sealed record Caller(string Name, AccountRights Rights, Login? Login = null, Verifier? ProvedBy = null)
+{
+    /// <summary>The anonymous caller, used when authentication is off.</summary>
+    internal static Caller Anybody { get; } = new("anybody", AccountRights.None with { IsAdministrator = true });
+
+    /// <summary>
+    /// A client of a node that has no cluster secret and knows of no accounts, and so requires no authentication.
+    /// </summary>
+    internal static Caller Anonymous { get; } = Anybody with { GetSender = static () => CommandSender.Anonymous };
+
+    /// <summary>
+    /// A client of a node that has no cluster secret and cannot determine whether the cluster has accounts. Such a
+    /// client may only read the node's status.
+    /// </summary>
+    internal static Caller Observer { get; } = Anonymous with { Rights = AccountRights.None };
+
+    /// <summary>Overrides <see cref="Sender"/>.</summary>
+    internal Func<CommandSender?>? GetSender { get; init; }
+
+    /// <summary>
+    /// The identity whose permissions are checked when each write is applied, or null if access does not depend on
+    /// accounts.
+    /// </summary>
+    internal CommandSender? Sender =>
+        GetSender is not null ? GetSender()
+        : AccountName is { } user ? CommandSender.Of(user, Rights, Login!, ProvedBy!)
+        : null;
+
+    /// <summary>
+    /// The name of the account, or null for the cluster secret and for anonymous callers. A query that carries this
+    /// name is authorized against the accounts as of execution, after the node has caught up.
+    /// </summary>
+    internal string? AccountName => Login?.Kind is LoginKind.User or LoginKind.Token ? Name : null;
+
+    /// <summary>
+    /// The user whose permissions are checked for writes, or null if the caller has full access to the data.
+    /// </summary>
+    internal string? UserOfWrites => Rights.IsFull ? null : Name;
+
+    /// <summary>The user whose permissions are checked for reads, or null if the caller may read everything.</summary>
+    internal string? UserOfReads => MayReadAll ? null : Name;
+
+    /// <summary>Whether the other caller has the same login and is subject to the same permission checks.</summary>
+    internal bool IsSameAs(Caller? other) =>
+        other is not null
+        && other.Login == Login
+        && other.UserOfWrites == UserOfWrites
+        && other.UserOfReads == UserOfReads;
+
+    /// <summary>
+    /// Whether the other caller is the same user with the same permission checks, possibly with a different login.
+    /// </summary>
+    internal bool IsUserOf(Caller other) =>
+        other.Name == Name && other.UserOfWrites == UserOfWrites && other.UserOfReads == UserOfReads;
+
+    private bool MayReadAll => Rights.IsAdministrator || Rights.Everywhere.HasFlag(TableAccess.Read);
+
+    /// <summary>Returns the permission that the caller lacks, or null if none is missing.</summary>
+    internal string? Lacks(RequiredPermission needs) =>
+        needs switch
+        {
+            RequiredPermission.Reading => Rights.MaySomewhere(TableAccess.Read)
+                ? null
+                : "read (or read:TABLE for single tables)",
+            RequiredPermission.Writing => Rights.MaySomewhere(TableAccess.Write)
+                ? null
+                : "write (or write:TABLE for single tables)",
+            RequiredPermission.ReadingAll => MayReadAll ? null : "read",
+            RequiredPermission.Everything => Rights.IsFull ? null
+            : Rights.Everywhere.HasFlag(TableAccess.Read) ? "write"
+            : "read",
+            RequiredPermission.Administrator => Rights.IsAdministrator ? null : "admin",
+            _ => null,
+        };
+}

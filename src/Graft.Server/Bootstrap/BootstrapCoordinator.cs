@@ -1,0 +1,374 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Server;
+
+/// <summary>Runs on a node without data until it finds a cluster to join or is instructed to bootstrap one.</summary>
+/// <remarks>
+/// A cluster may exist even if no node responds. So a node bootstraps only when instructed to, and only after every
+/// configured node has reported having no data either. The decision never depends on timing or on the order in which
+/// nodes start (docs/internals/founding.md).
+/// </remarks>
+/// <param name="network">The transport, which is already listening.</param>
+/// <param name="guard">Authenticates callers and provides this node's credential.</param>
+/// <param name="time">The clock for the polling delays.</param>
+/// <param name="log">Receives a log message whenever the reason for waiting changes.</param>
+internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, TimeProvider time, Action<string> log)
+    : IEndpointHost
+{
+    // The limit on remembered members that contacted this node. A few are enough, since more would lead to the same
+    // cluster.
+    private const int DiscoveredMax = 8;
+
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<NodeAddress> _configured = [];
+    private readonly HashSet<NodeAddress> _discovered = [];
+    private bool _shouldBootstrap;
+    private bool _isBootstrapping;
+    private string _reason = "The node has just started.";
+
+    /// <summary>
+    /// A random id of this process, which lets a node detect that it has contacted itself at another address.
+    /// </summary>
+    internal ulong InstanceId { private get; init; } =
+        BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+
+    /// <summary>This node's advertised address.</summary>
+    internal required NodeAddress Address { get; init; }
+
+    /// <summary>
+    /// The nodes that may belong to a cluster. May be empty, because members that contact this node are probed too.
+    /// </summary>
+    internal required IReadOnlyCollection<NodeAddress> Join
+    {
+        init => _configured.UnionWith(value);
+    }
+
+    /// <summary>Whether to bootstrap a cluster if none exists.</summary>
+    internal required bool ShouldBootstrap
+    {
+        init => _shouldBootstrap = _isBootstrapping = value;
+    }
+
+    ClusterId IHelloPolicy.Cluster => default;
+
+    Credential? IHelloPolicy.Credential => guard.Credential;
+
+    ILogins? IHelloPolicy.Logins => guard;
+
+    /// <summary>Whether the node is not currently waiting.</summary>
+    internal bool IsOver { get; private set; } = true;
+
+    /// <summary>Waits indefinitely for a decision.</summary>
+    /// <returns>The address of a member to join through, or null if this node should bootstrap.</returns>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
+    internal async Task<NodeAddress?> WaitAsync(CancellationToken cancellation)
+    {
+        var options = new EndpointOptions
+        {
+            Node = WaitingCall.Expected,
+            Incarnation = new Incarnation(1),
+            Listen = Address,
+            Advertised = Address,
+        };
+        await using var endpoint = new Endpoint(options, network, time, new SeededRandom(InstanceId), this);
+        await endpoint.StartAsync(cancellation);
+        IsOver = false;
+        TimeSpan pause = PauseMin;
+        while (true)
+        {
+            if (await ProbeAllAsync(cancellation) is { } decided)
+            {
+                IsOver = true;
+                return decided.Join;
+            }
+
+            await Task.Delay(pause, time, cancellation);
+            pause = pause * 2 < PauseMax ? pause * 2 : PauseMax;
+        }
+    }
+
+    // A node announces that it is bootstrapping before probing the others, and proceeds only if none of them announces
+    // the same. So at most one of two competing nodes bootstraps. The node whose address sorts first keeps the
+    // announcement, and the other withdraws.
+    private async Task<(NodeAddress? Join, bool IsDecided)?> ProbeAllAsync(CancellationToken cancellation)
+    {
+        NodeAddress[] addresses;
+        int configuredCount;
+        bool wasBootstrapping;
+        lock (_gate)
+        {
+            addresses = [.. _configured.Union(_discovered)];
+            configuredCount = _configured.Count;
+            wasBootstrapping = _isBootstrapping;
+        }
+
+        PeerProbeResult[] found = await Task.WhenAll(
+            addresses.Select((address, at) => ProbeAsync(address, isHeard: at >= configuredCount, cancellation))
+        );
+
+        // Joining through a peer that permanently rejects this node fails startup with the peer's error. Allow that
+        // only for addresses from the operator, not for one learned from an unverified handshake.
+        PeerProbeResult? caller = Array.Find(found[configuredCount..], static each =>
+            each is { IsJoinable: true, Trouble.Length: 0 }
+        );
+        string warning = caller is null ? "" : ReasonNotToJoin(found[..configuredCount], caller);
+        PeerProbeResult[] known =
+            caller is not null && warning.Length == 0
+                ? [.. found[..configuredCount], caller]
+                : found[..configuredCount];
+        if (known.Where(static each => each.IsJoinable).MinBy(static each => each.Trouble.Length) is { } member)
+        {
+            return (member.Address, true);
+        }
+
+        WaitingReply[] rivals =
+        [
+            .. found
+                .Select(static each => each.Waiting)
+                .OfType<WaitingReply>()
+                .Where(each => each.IsFounding && each.Life != InstanceId),
+        ];
+        bool hasAll = Array.TrueForAll(found, static each => each.Waiting is not null);
+        if (wasBootstrapping && hasAll && rivals.Length == 0 && HasProbedAll(addresses))
+        {
+            return (null, true);
+        }
+
+        lock (_gate)
+        {
+            _isBootstrapping = _shouldBootstrap && !Array.Exists(rivals, IsBefore);
+        }
+
+        ReportReason(found, rivals, warning);
+        return null;
+    }
+
+    // Returns why this node must not yet join a member that contacted it, or an empty string. A member that knows the
+    // secret belongs to the right cluster. Without a secret, the member may belong to another cluster that once had a
+    // node at this address. Any configured node may belong to the right cluster, so each must first report having no
+    // data.
+    private string ReasonNotToJoin(PeerProbeResult[] named, PeerProbeResult caller) =>
+        guard.Credential is not null || Array.TrueForAll(named, static each => each.Waiting is not null)
+            ? ""
+            : $"{caller.Address} of cluster {caller.Cluster} expects a node at this address. "
+                + $"To join that cluster, start this node with -c {caller.Address}.";
+
+    private bool IsBefore(WaitingReply rival) =>
+        string.CompareOrdinal(rival.Address, Address.ToString()) is var order
+        && (order < 0 || (order == 0 && rival.Life < InstanceId));
+
+    // During the probes, an operator may have added a node, or a member may have contacted this one.
+    private bool HasProbedAll(NodeAddress[] probed)
+    {
+        lock (_gate)
+        {
+            return _configured.Union(_discovered).All(probed.Contains);
+        }
+    }
+
+    // Connect as an ordinary client first, because a member would reject and log a handshake meant for a waiting node.
+    private async Task<PeerProbeResult> ProbeAsync(NodeAddress address, bool isHeard, CancellationToken cancellation)
+    {
+        // Any peer can claim an address in a handshake. Binding the proof to that address makes it useless to a peer
+        // there that doesn't know the secret.
+        var caller = new CallConnectionOptions { Credential = guard.Credential, ProvesForAddress = isHeard };
+        try
+        {
+            await using CallConnection connection = await CallConnection.OpenAsync(
+                caller,
+                network,
+                address,
+                time,
+                cancellation
+            );
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Describe,
+                GraftNode.DefaultGroup,
+                default,
+                ProbeTimeout,
+                cancellation
+            );
+
+            // A cluster without a leader can't admit members. A join attempt wouldn't help and would hinder recovery.
+            return GroupInfo.TryRead(reply.Body.Span) is { Leader: not null }
+                ? new PeerProbeResult(address) { IsJoinable = true, Cluster = connection.Server.Cluster }
+                : new PeerProbeResult(address)
+                {
+                    Trouble =
+                        $"{address} belongs to cluster {connection.Server.Cluster}, which currently has no leader.",
+                };
+        }
+        catch (HelloRefusedException refused)
+        {
+            return await ProbeWaitingAsync(caller, address, refused, cancellation);
+        }
+        catch (IOException failure)
+        {
+            return new PeerProbeResult(address)
+            {
+                Trouble = $"Can't determine whether {address} belongs to a cluster: {failure.Message}",
+            };
+        }
+    }
+
+    private async Task<PeerProbeResult> ProbeWaitingAsync(
+        CallConnectionOptions caller,
+        NodeAddress address,
+        HelloRefusedException refused,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            await using CallConnection connection = await CallConnection.OpenAsync(
+                caller with
+                {
+                    Expected = WaitingCall.Expected,
+                },
+                network,
+                address,
+                time,
+                cancellation
+            );
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Wait,
+                GraftNode.DefaultGroup,
+                new WaitingCall(false, []).Encode(),
+                ProbeTimeout,
+                cancellation
+            );
+            return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
+                ? new PeerProbeResult(address) { Waiting = waiting }
+                : new PeerProbeResult(address)
+                {
+                    Trouble = $"{address} sent an invalid response to the bootstrap probe.",
+                };
+        }
+        catch (HelloRefusedException other) when (other.Refusal.Code == RefusalCode.OtherNode)
+        {
+            // The peer is a member. If the peer's rejection is permanent, the join is rejected the same way and startup
+            // fails.
+            string advice =
+                caller.ProvesForAddress && refused.Refusal.Code == RefusalCode.Unauthorized
+                    ? $" If that node is a member of the cluster to join, start this node with -c {address}."
+                    : "";
+            return new PeerProbeResult(address)
+            {
+                IsJoinable = !refused.Refusal.IsPassing,
+                Trouble = $"{refused.Message}{advice}",
+            };
+        }
+        catch (IOException failure)
+        {
+            return new PeerProbeResult(address)
+            {
+                Trouble = $"Can't determine whether {address} belongs to a cluster: {failure.Message}",
+            };
+        }
+    }
+
+    private void ReportReason(PeerProbeResult[] found, WaitingReply[] rivals, string warning)
+    {
+        IEnumerable<string> all = found.Select(static each => each.Trouble).Append(warning);
+        string[] troubles = [.. all.Where(static each => each.Length > 0)];
+        string reason =
+            troubles.Length > 0 ? string.Join(' ', troubles)
+            : rivals.Length > 0 ? $"{rivals[0].Address} is bootstrapping a cluster."
+            : $"No cluster has been bootstrapped yet. To create one, run this command once: graft bootstrap -c "
+                + $"{string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText))}";
+        lock (_gate)
+        {
+            if (_reason == reason)
+            {
+                return;
+            }
+
+            _reason = reason;
+        }
+
+        log($"{WaitingCall.Refusal} {reason}");
+    }
+
+    private static readonly Comparer<NodeAddress> ByText = Comparer<NodeAddress>.Create(
+        static (left, right) => string.CompareOrdinal(left.ToString(), right.ToString())
+    );
+
+    // A handshake's claims are unverified. So the address is probed like any other and must prove the secret, if there
+    // is one.
+    private void RecordCaller(Hello? hello)
+    {
+        if (hello is not { Cluster.Value: not 0, Advertised: { Port: > 0 } address })
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (_discovered.Count < DiscoveredMax && !_configured.Contains(address))
+            {
+                _discovered.Add(address);
+            }
+        }
+    }
+
+    HelloRefusal? IHelloPolicy.Judge(Hello hello, IReadOnlyList<string> peerNames)
+    {
+        RecordCaller(hello);
+
+        // Accept only callers that expect a waiting node. Nodes of earlier releases would mistake an accepted handshake
+        // for a member's.
+        return hello is { Kind: ConnectionKind.Call, Expected: { } expected } && expected == WaitingCall.Expected
+            ? guard.Judge(hello)
+            : new HelloRefusal(RefusalCode.NotReady, 0, 0, WaitingCall.Refusal);
+    }
+
+    ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation)
+    {
+        if (request.Method != CallMethod.Wait || !WaitingCall.TryRead(request.Body.Span, out WaitingCall call))
+        {
+            return new(new CallReply(CallStatus.Failed, default));
+        }
+
+        lock (_gate)
+        {
+            if (call.ShallFound)
+            {
+                // The list may include this node under any address. The node then responds to its own probe like any
+                // other.
+                _configured.UnionWith(call.Others);
+                _isBootstrapping |= !_shouldBootstrap;
+                _shouldBootstrap = true;
+            }
+
+            return new(
+                new CallReply(
+                    ReplyStatus.Done,
+                    new WaitingReply(_isBootstrapping, InstanceId, Address.ToString(), _reason).Encode()
+                )
+            );
+        }
+    }
+
+    void IEndpointHost.Happened(in NetworkEvent what) => RecordCaller(what.Hello);
+
+    void IEndpointHost.Faulted(Exception exception) =>
+        log($"A connection failed with an unexpected error. {exception}");
+
+    // No node connects as a peer, because the cluster doesn't exist yet.
+    void IEndpointHost.Received(PeerMessage message) => message.Release();
+
+    void IEndpointHost.PeerConnected(NodeId node, Welcome welcome) { }
+
+    void IEndpointHost.PeerLost(NodeId node, string why) { }
+
+    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) { }
+
+    ISnapshotSource? IEndpointHost.FindSnapshot(GroupId group, EntryId last, NodeId asker) => null;
+}

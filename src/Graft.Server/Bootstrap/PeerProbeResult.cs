@@ -1,0 +1,21 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Server;
+
+/// <summary>The result of probing an address while waiting for a cluster.</summary>
+/// <param name="Address">The probed address.</param>
+internal sealed record PeerProbeResult(NodeAddress Address)
+{
+    /// <summary>The peer's reply if it has no data either, otherwise null.</summary>
+    internal WaitingReply? Waiting { get; init; }
+
+    /// <summary>Whether the peer belongs to a cluster that currently accepts new members.</summary>
+    internal bool IsJoinable { get; init; }
+
+    /// <summary>The peer's cluster, or zero if unknown.</summary>
+    internal ClusterId Cluster { get; init; }
+
+    /// <summary>Why this peer allows neither joining nor bootstrapping. Empty if the probe found no problem.</summary>
+    internal string Trouble { get; init; } = "";
+}

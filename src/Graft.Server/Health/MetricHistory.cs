@@ -1,0 +1,158 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Graft.Network;
+
+namespace Graft.Server;
+
+/// <summary>
+/// Keeps the last 15 minutes of metrics, sampled once a second, so that the console can draw its charts immediately.
+/// </summary>
+internal sealed class MetricHistory : IDisposable
+{
+    internal const int Count = 900;
+
+    // The interval, in seconds, for metrics that require disk access.
+    private const int DiskSeconds = 10;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly NodeHealthCollector _vitals;
+    private readonly Timeline _timeline;
+    private readonly MetricSeries[] _series;
+    private readonly Lock _gate = new();
+    private readonly ITimer _timer;
+    private NodeVitals? _last;
+    private DateTimeOffset _until;
+    private int _seconds;
+    private int _isBusy;
+
+    internal MetricHistory(ClusterView cluster, NodeHealthCollector vitals, Timeline timeline)
+    {
+        (_vitals, _timeline) = (vitals, timeline);
+        _series =
+        [
+            new("writes", "1/s", "Entries applied", Rate(() => cluster.Group.Applied.Value)),
+            new("commit_median", "s", "Commit latency (median)", () => _last?.CommitMedian?.TotalSeconds),
+            new("commit_p99", "s", "Commit latency (p99)", () => _last?.CommitSlow?.TotalSeconds),
+            new("flush_p99", "s", "fsync latency (p99)", () => _last?.FlushSlow?.TotalSeconds),
+            new("cpu", "cores", "CPU", Rate(static () => CpuSeconds)),
+            new("memory", "bytes", "Memory", static () => Environment.WorkingSet),
+            new("database", "bytes", "Database", () => _last?.DatabaseBytes),
+            new("log", "bytes", "Log", () => _last?.LogBytes),
+            new("disk_free", "bytes", "Free disk space", () => _last?.DiskFree),
+            new("transactions", "", "Open transactions", () => vitals.Database.Machine?.OpenTransactions.Open),
+        ];
+        _timer = TimeProvider.System.CreateTimer(
+            static history => _ = ((MetricHistory)history!).SampleAsync(),
+            this,
+            Interval,
+            Interval
+        );
+    }
+
+    /// <summary>
+    /// The node's latest health report, or null before the first sample. Disk figures are refreshed less often.
+    /// </summary>
+    internal NodeVitals? Vitals => Volatile.Read(ref _last);
+
+    private static double CpuSeconds => Environment.CpuUsage.TotalTime.TotalSeconds;
+
+    public void Dispose() => _timer.Dispose();
+
+    /// <summary>Returns the latest value of each series.</summary>
+    internal JsonObject Now()
+    {
+        lock (_gate)
+        {
+            var now = new JsonObject();
+            foreach (MetricSeries series in _series)
+            {
+                now[series.Name] = series.Last is { } value ? MetricSeries.Rounded(value) : null;
+            }
+
+            return now;
+        }
+    }
+
+    /// <summary>Handles <c>/api/v1/metrics/history</c>.</summary>
+    internal Task ReadAsync(RequestContext exchange)
+    {
+        var all = new JsonObject();
+        JsonObject response;
+        lock (_gate)
+        {
+            response = new JsonObject
+            {
+                ["interval"] = Interval.TotalSeconds,
+                ["until"] = _until.ToString("O", CultureInfo.InvariantCulture),
+                ["series"] = all,
+            };
+            foreach (MetricSeries series in _series)
+            {
+                all[series.Name] = new JsonObject
+                {
+                    ["unit"] = series.Unit,
+                    ["title"] = series.Title,
+                    ["values"] = new JsonArray([.. series.Values().Select(static value => (JsonNode?)value)]),
+                };
+            }
+        }
+
+        return exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
+    }
+
+    private async Task SampleAsync()
+    {
+        // On a busy machine the previous sample may still be running.
+        if (Interlocked.Exchange(ref _isBusy, 1) == 1)
+        {
+            return;
+        }
+
+        try
+        {
+            bool isDiskDue = _seconds++ % DiskSeconds == 0;
+            NodeVitals next =
+                _last is null || isDiskDue || _vitals.ConsumeChange()
+                    ? await _vitals.ReadAsync()
+                    : _vitals.WithTimes(_last);
+            Volatile.Write(ref _last, next);
+            if (isDiskDue)
+            {
+                _timeline.Beat();
+            }
+
+            lock (_gate)
+            {
+                _until = TimeProvider.System.GetUtcNow();
+                foreach (MetricSeries series in _series)
+                {
+                    series.Sample();
+                }
+            }
+        }
+        catch (GraftException)
+        {
+            // The node is stopping.
+        }
+        finally
+        {
+            Volatile.Write(ref _isBusy, 0);
+        }
+    }
+
+    // Returns a function that gives a counter's increase per second since the previous call.
+    private static Func<double?> Rate(Func<double> read)
+    {
+        (long At, double Value)? last = null;
+        return () =>
+        {
+            (long At, double Value) now = (TimeProvider.System.GetTimestamp(), read());
+            double? rate = last is var (at, value)
+                ? Math.Max(0, now.Value - value) / TimeProvider.System.GetElapsedTime(at, now.At).TotalSeconds
+                : null;
+            last = now;
+            return rate;
+        };
+    }
+}

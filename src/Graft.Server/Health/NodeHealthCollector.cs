@@ -1,0 +1,149 @@
+using Graft.Archive;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Server;
+
+/// <summary>Collects the health report of this node and its machine for operators.</summary>
+internal sealed class NodeHealthCollector : IDisposable
+{
+    private readonly ClusterView _cluster;
+    private readonly LastBackupFile _backups;
+    private readonly RecentTimes _commits;
+    private readonly RecentTimes _flushes;
+    private readonly ITimer _timer;
+    private bool _hasChanged;
+
+    internal NodeHealthCollector(ClusterView cluster, MetricsPage metrics, ISqlDatabase database)
+    {
+        (_cluster, _backups, Database) = (cluster, new LastBackupFile(cluster.Options.DataDirectory), database);
+        _commits = new RecentTimes(() => metrics.BucketsOf("graft.write.commit.duration"), TimeProvider.System);
+        _flushes = new RecentTimes(() => metrics.BucketsOf("graft.log.flush.duration"), TimeProvider.System);
+        _timer = TimeProvider.System.CreateTimer(
+            static collector => ((NodeHealthCollector)collector!).Sample(),
+            this,
+            RecentTimes.Interval,
+            RecentTimes.Interval
+        );
+    }
+
+    internal static string Version => typeof(NodeHealthCollector).Assembly.GetName().Version?.ToString(3) ?? "";
+
+    /// <summary>The database being reported on.</summary>
+    internal ISqlDatabase Database { get; }
+
+    public void Dispose() => _timer.Dispose();
+
+    internal void RecordBackup()
+    {
+        _backups.Set(TimeProvider.System.GetUtcNow());
+        Volatile.Write(ref _hasChanged, true);
+    }
+
+    /// <summary>Records that a load has replaced the database.</summary>
+    internal void RecordLoad() => Volatile.Write(ref _hasChanged, true);
+
+    /// <summary>
+    /// Returns and clears a flag that marks an event, such as a backup, that monitors should see immediately.
+    /// </summary>
+    internal bool ConsumeChange() => Interlocked.Exchange(ref _hasChanged, false);
+
+    internal async ValueTask<NodeVitals> ReadAsync()
+    {
+        GroupStatus status = await _cluster.Group.StatusAsync();
+        ArchiveHealth? archive = _cluster.Archive?.Health;
+        TransactionCounts? transactions = Database.SharedTransactions;
+        (TimeSpan window, long commits, TimeSpan? median, TimeSpan? slow) = _commits.Sum();
+        var vitals = new NodeVitals
+        {
+            Name = _cluster.Options.Name ?? _cluster.Node.Id.ToString(),
+            Version = Version,
+            Trouble = status.Halted?.Message ?? status.Divergence ?? "",
+            IsHalted = status.Halted is not null,
+            Library = Database.Machine?.ExplainLibrary(_cluster.Group.Members) ?? "",
+            TimeZone = Database.Machine?.TimeZone?.Name ?? "",
+            DropTableCascade = Database.Machine?.DropTableCascade,
+            Clock = TimeProvider.System.GetUtcNow(),
+            Window = window,
+            Commits = commits,
+            CommitMedian = median,
+            CommitSlow = slow,
+            FlushSlow = _flushes.Sum().Slow,
+            BackupAt = _backups.At,
+            MissingCopies =
+                status.Role != Role.Leader ? null
+                : status.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies
+                : 0,
+            FullCopies = status.CopyShortage?.Copies,
+            CertificateExpires = _cluster.Node.CertificateExpires,
+            AddressConflict = _cluster.Node.AddressConflict,
+            OtherCluster = _cluster.OtherCluster,
+            Archive = _cluster.Archive?.Location ?? "",
+            ArchiveTrouble = archive?.Trouble ?? "",
+            ArchiveTroubleSince = archive?.Since,
+            ArchiveBehind = status.Role == Role.Leader ? archive?.Behind : null,
+            OpenTransactions = transactions?.Open,
+            OldestTransaction = transactions?.Oldest,
+            TransactionBytes = transactions?.SavedBytes,
+            TransactionsCommitted = transactions?.Committed,
+            TransactionConflicts = transactions?.Conflicts,
+            ConflictTables = string.Join(
+                ", ",
+                (transactions?.ConflictsByTable ?? new Dictionary<string, long>(StringComparer.Ordinal))
+                    .OrderByDescending(static table => table.Value)
+                    .Take(3)
+                    .Select(static table => $"{table.Key} {table.Value}")
+            ),
+        };
+        return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
+    }
+
+    /// <summary>Returns the report with refreshed latencies, which are cheap to read.</summary>
+    internal NodeVitals WithTimes(NodeVitals vitals)
+    {
+        (TimeSpan window, long commits, TimeSpan? median, TimeSpan? slow) = _commits.Sum();
+        return vitals with
+        {
+            Window = window,
+            Commits = commits,
+            CommitMedian = median,
+            CommitSlow = slow,
+            FlushSlow = _flushes.Sum().Slow,
+        };
+    }
+
+    private static NodeVitals WithDisk(NodeVitals vitals, string directory)
+    {
+        try
+        {
+            // Except on Windows, DriveInfo accepts any path on the disk.
+            var disk = new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(directory)! : directory);
+            return vitals with
+            {
+                DiskFree = disk.AvailableFreeSpace,
+                DiskSize = disk.TotalSize,
+                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), "*.db*"),
+                LogBytes = SizeOf(Path.Combine(directory, "log"), "*"),
+            };
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return vitals;
+        }
+    }
+
+    // A file may be deleted during the enumeration.
+    private static long? SizeOf(string directory, string files) =>
+        Directory.Exists(directory)
+            ? new DirectoryInfo(directory)
+                .EnumerateFiles(files, SearchOption.AllDirectories)
+                .Sum(static file => file.Exists ? file.Length : 0)
+            : null;
+
+    private void Sample()
+    {
+        _commits.Sample();
+        _flushes.Sample();
+    }
+}

@@ -1,0 +1,16 @@
+namespace Graft.Sqlite;
+
+/// <summary>The result of a SQL request or query.</summary>
+/// <param name="Results">
+/// One result per executed statement, in order. For an all-or-nothing request, the list ends at the first error.
+/// </param>
+/// <param name="Steps">The number of SQLite virtual machine steps that the statements used.</param>
+/// <param name="Refusal">
+/// The reason that the whole request was rejected and had no effect, or null. For a query, the limit that was exceeded.
+/// The same error then appears in the results instead of the missing rows.
+/// </param>
+public sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, long Steps, SqlFailure? Refusal)
+{
+    /// <summary>The first error, of either the whole request or a statement. Null if everything succeeded.</summary>
+    public SqlFailure? FirstFailure => Refusal ?? Results.OfType<SqlFailure>().FirstOrDefault();
+}

@@ -1,0 +1,138 @@
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Decodes results (docs/internals/sqlite.md, section 6). <see cref="SqlAnswerWriter"/> encodes them.
+/// </summary>
+internal static class SqlAnswerCodec
+{
+    internal const byte Done = 0;
+    internal const byte Refused = 1;
+    internal const byte OfAccount = 2;
+
+    /// <summary>
+    /// Prefixes a result with the owning user, because a retry with the same sequence number may come from a different
+    /// user.
+    /// </summary>
+    internal static byte[] WithOwner(string user, ReadOnlySpan<byte> response)
+    {
+        using var writer = new SqlByteWriter();
+        writer.Write(SqlFormat.Version);
+        writer.Write(OfAccount);
+        writer.WriteText(user);
+        return [.. writer.Written, .. response];
+    }
+
+    /// <summary>Returns the result without its owner prefix. The owner is null for a caller with full access.</summary>
+    /// <exception cref="SqlFormatException">The data is malformed.</exception>
+    internal static ReadOnlyMemory<byte> ReadOwner(ReadOnlyMemory<byte> response, out string? user)
+    {
+        user = null;
+        if (response.Span is not [SqlFormat.Version, OfAccount, ..])
+        {
+            return response;
+        }
+
+        var reader = new SqlByteReader(response[2..]);
+        user = reader.ReadText("the length of a name");
+        return response[^reader.Remaining..];
+    }
+
+    /// <summary>Whether the whole request was rejected.</summary>
+    internal static bool IsRefused(ReadOnlySpan<byte> response) => response is [SqlFormat.Version, Refused, ..];
+
+    /// <summary>Decodes a result. Its values are slices of the input.</summary>
+    /// <exception cref="SqlFormatException">The data is malformed or of an unknown version.</exception>
+    internal static SqlAnswer Decode(ReadOnlyMemory<byte> response)
+    {
+        var reader = new SqlByteReader(ReadOwner(response, out _));
+        byte status = reader.ReadVersionAndKind("a response");
+        if (status > Refused)
+        {
+            throw new SqlFormatException(
+                $"Expected a response of a kind up to {Refused}, found kind {status}.",
+                isUnknown: true
+            );
+        }
+
+        SqlFailure? refusal = status == Refused ? ReadFailure(ref reader, SqlFailure.OfRequest) : null;
+        long steps = reader.ReadNumber("a count of steps", 0, long.MaxValue);
+        var results = new SqlResult[reader.ReadCount("a count of results", 4)];
+        for (int i = 0; i < results.Length; i++)
+        {
+            results[i] = ReadResult(ref reader);
+        }
+
+        reader.ExpectEnd();
+        return new SqlAnswer(results, steps, refusal);
+    }
+
+    private static SqlResult ReadResult(ref SqlByteReader reader)
+    {
+        int item = (int)reader.ReadNumber("the position of an item", 0, int.MaxValue);
+        byte kind = reader.ReadByte("the kind of a result");
+        return (SqlResultKind)kind switch
+        {
+            SqlResultKind.Change => new SqlChange(
+                item,
+                reader.ReadNumber("a count of rows", 0, long.MaxValue),
+                reader.ReadInt64("a rowid")
+            ),
+            SqlResultKind.Rows => ReadRows(ref reader, item),
+            SqlResultKind.Failure => ReadFailure(ref reader, item),
+            SqlResultKind.Mismatch => ReadFailure(ref reader, item) with
+            {
+                RowCountMismatch = ReadMismatch(ref reader),
+            },
+            _ => throw new SqlFormatException($"Expected the kind of a result, found {kind}."),
+        };
+    }
+
+    private static SqlRows ReadRows(ref SqlByteReader reader, int item)
+    {
+        var columns = new SqlColumn[reader.ReadCount("a count of columns", 3)];
+        if (columns.Length == 0)
+        {
+            throw new SqlFormatException("Expected at least one column, found none.");
+        }
+
+        for (int i = 0; i < columns.Length; i++)
+        {
+            columns[i] = new SqlColumn(
+                reader.ReadText("the length of a column's name"),
+                reader.ReadText("the length of a declared type"),
+                reader.ReadText("the length of a table's name")
+            );
+        }
+
+        long rowsAffected = reader.ReadNumber("a count of rows changed", 0, long.MaxValue);
+        long lastRowId = reader.ReadInt64("a rowid");
+        int rows = reader.ReadCount("a count of rows", columns.Length);
+        if ((long)rows * columns.Length > EncodedRows.BlockValues)
+        {
+            return new SqlRows(
+                item,
+                columns,
+                new EncodedRows(ref reader, columns.Length, rows),
+                rowsAffected,
+                lastRowId
+            );
+        }
+
+        var values = new SqlValue[columns.Length * rows];
+        for (int i = 0; i < values.Length; i++)
+        {
+            values[i] = reader.ReadValue(isParameter: false);
+        }
+
+        return new SqlRows(item, columns, values, rowsAffected, lastRowId);
+    }
+
+    private static SqlRowCountMismatch ReadMismatch(ref SqlByteReader reader) =>
+        new(
+            reader.ReadNumber("the expected row count", 0, long.MaxValue),
+            reader.ReadNumber("the actual row count", 0, long.MaxValue)
+        );
+
+    private static SqlFailure ReadFailure(ref SqlByteReader reader, int item) =>
+        new(item, (int)reader.ReadNumber("an error code", 0, int.MaxValue), reader.ReadText("the length of a message"));
+}
