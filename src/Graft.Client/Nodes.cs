@@ -3,7 +3,10 @@ using Graft.Network;
 
 namespace Graft.Client;
 
-/// <summary>The nodes that the client knows: first the seeds, then the members that the seeds report. Keeps one channel per node.</summary>
+/// <summary>
+/// The nodes that the client knows: first the seeds, then the members that the seeds report. Keeps one channel per
+/// node.
+/// </summary>
 internal sealed class Nodes : IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -52,7 +55,9 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    /// <summary>The presumed leader, or null if no leader is known or the channel to the leader is currently unusable.</summary>
+    /// <summary>
+    /// The presumed leader, or null if no leader is known or the channel to the leader is currently unusable.
+    /// </summary>
     internal NodeLine? Leader
     {
         get
@@ -68,7 +73,9 @@ internal sealed class Nodes : IAsyncDisposable
     internal Credential? Credential => _options.Credential;
 
     /// <summary>
-    /// The error to report if every node belongs to another cluster or rejects this client's credentials; otherwise null. One authentication failure is enough if the other nodes are unreachable, because waiting won't fix a wrong password.
+    /// The error to report if every node belongs to another cluster or rejects this client's credentials; otherwise
+    /// null. One authentication failure is enough if the other nodes are unreachable, because waiting won't fix a wrong
+    /// password.
     /// </summary>
     internal RejectedException? PermanentRejection
     {
@@ -170,7 +177,8 @@ internal sealed class Nodes : IAsyncDisposable
 
     /// <summary>Registers a newly established connection.</summary>
     /// <returns>
-    /// Null if the connection may be used. Otherwise an error message: the node belongs to a different cluster, for example because the seeds span several clusters and another one responded first.
+    /// Null if the connection may be used. Otherwise an error message: the node belongs to a different cluster, for
+    /// example because the seeds span several clusters and another one responded first.
     /// </returns>
     internal string? OnConnected(NodeLine line, Welcome welcome)
     {
@@ -237,7 +245,8 @@ internal sealed class Nodes : IAsyncDisposable
                 }
                 else if (!_seeds.Exists(seed => seed.Address == address))
                 {
-                    // Addresses of seeds are skipped. The handshake will identify the node behind a seed, so a second channel would only duplicate the connection.
+                    // Addresses of seeds are skipped. The handshake will identify the node behind a seed, so a second
+                    // channel would only duplicate the connection.
                     _nodes.Add(node, NewLine(node, address));
                 }
             }

@@ -10,7 +10,9 @@ namespace Graft.Client;
 internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls leader)
 {
     /// <exception cref="ReadFailedException">
-    /// No node served the read in time; or the entry that the read had to observe was lost (<see cref="RejectReason.Superseded"/>); or the only node that can serve the read has been unreachable for <see cref="ClientOptions.AttemptTimeout"/> (<see cref="RejectReason.NotLeader"/>).
+    /// No node served the read in time; or the entry that the read had to observe was lost
+    /// (<see cref="RejectReason.Superseded"/>); or the only node that can serve the read has been unreachable for
+    /// <see cref="ClientOptions.AttemptTimeout"/> (<see cref="RejectReason.NotLeader"/>).
     /// </exception>
     /// <exception cref="OverloadedException">The last node tried was overloaded.</exception>
     /// <exception cref="QueryFailedException">The application rejected the query.</exception>

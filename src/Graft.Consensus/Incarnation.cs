@@ -4,7 +4,8 @@ namespace Graft.Consensus;
 /// Counts the starts of a node, so that messages from before a restart can be distinguished from later ones.
 /// </summary>
 /// <remarks>
-/// The host stores the count on disk and increments it before each start. Zero means "unknown" in <see cref="Message.ToIncarnation"/>, and is never the incarnation of a running node.
+/// The host stores the count on disk and increments it before each start. Zero means "unknown" in
+/// <see cref="Message.ToIncarnation"/>, and is never the incarnation of a running node.
 /// </remarks>
 /// <param name="Value">Starts at 1; zero if unknown.</param>
 public readonly record struct Incarnation(uint Value)

@@ -9,7 +9,9 @@ namespace Graft.Consensus;
 public static class Invariant
 {
     /// <summary>Throws unless the condition holds.</summary>
-    /// <exception cref="InvariantViolationException"><paramref name="condition"/> is false. The message is the condition's source text.</exception>
+    /// <exception cref="InvariantViolationException">
+    /// <paramref name="condition"/> is false. The message is the condition's source text.
+    /// </exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Check(
         [DoesNotReturnIf(false)] bool condition,

@@ -4,7 +4,10 @@ namespace Graft.Consensus;
 /// Switches for known Raft bugs (mutants), each of which the simulator must detect (docs/internals/simulation.md).
 /// </summary>
 /// <remarks>
-/// A build enables at most one: <c>-p:PlantedBug=VoteGivenTwice</c> generates the constant <c>Id</c>. In a normal build all of these constants are false and the compiler removes the code. A build with an injected bug can't be packed. Codes such as A03 refer to the catalog of known bugs in docs/internals/museum.md, which gives their sources. Where no cataloged bug matches, a thesis section names the violated rule.
+/// A build enables at most one: <c>-p:PlantedBug=VoteGivenTwice</c> generates the constant <c>Id</c>. In a normal build
+/// all of these constants are false and the compiler removes the code. A build with an injected bug can't be packed.
+/// Codes such as A03 refer to the catalog of known bugs in docs/internals/museum.md, which gives their sources. Where
+/// no cataloged bug matches, a thesis section names the violated rule.
 /// </remarks>
 internal static partial class Planted
 {

@@ -65,7 +65,8 @@ public sealed class RaftOptions
     public int WindowEntriesMax { get; init; } = 65_536;
 
     /// <summary>
-    /// The maximum encoded size of an entry, in bytes. An entry of this size must fit in a transport frame, because an entry that can't be sent blocks all later commits.
+    /// The maximum encoded size of an entry, in bytes. An entry of this size must fit in a transport frame, because an
+    /// entry that can't be sent blocks all later commits.
     /// </summary>
     public int EntryBytesMax { get; init; } = 8 << 20;
 
@@ -94,7 +95,8 @@ public sealed class RaftOptions
     public TimeSpan? SnapshotStallTimeout { get; init; }
 
     /// <summary>
-    /// How long a disk write may be outstanding before the leader transfers leadership. Defaults to two election timeouts.
+    /// How long a disk write may be outstanding before the leader transfers leadership. Defaults to two election
+    /// timeouts.
     /// </summary>
     public TimeSpan? DiskStallTimeout { get; init; }
 
@@ -119,7 +121,9 @@ public sealed class RaftOptions
     internal TimeSpan PauseBound => Fraction(4);
 
     /// <summary>
-    /// The lease duration: how long after a heartbeat round was sent the voters that confirmed the round can't help elect another leader. This is T on the fastest follower clock, measured on the slowest leader clock. T is the shortest election timeout of any voter, because each voter waits only for its own timeout.
+    /// The lease duration: how long after a heartbeat round was sent the voters that confirmed the round can't help
+    /// elect another leader. This is T on the fastest follower clock, measured on the slowest leader clock. T is the
+    /// shortest election timeout of any voter, because each voter waits only for its own timeout.
     /// </summary>
     internal TimeSpan LeaseOf(TimeSpan shortest) =>
         new(shortest.Ticks * (1000 - ClockDriftPerMille) / (1000 + ClockDriftPerMille));
@@ -140,7 +144,8 @@ public sealed class RaftOptions
         );
         Require(
             Heartbeat > TimeSpan.Zero && Heartbeat <= ElectionTimeout / 5,
-            $"HeartbeatInterval ({Heartbeat}) must be positive and at most one fifth of ElectionTimeout ({ElectionTimeout}), so that a lost packet does not trigger an election."
+            $"HeartbeatInterval ({Heartbeat}) must be positive and at most one fifth of ElectionTimeout "
+                + $"({ElectionTimeout}), so that a lost packet does not trigger an election."
         );
         Require(
             ClockDriftPerMille is >= 0 and <= 500,
@@ -154,7 +159,8 @@ public sealed class RaftOptions
         Require(EntryBytesMax > 0, $"EntryBytesMax ({EntryBytesMax}) must be positive.");
         Require(
             UncommittedBytesMax >= EntryBytesMax,
-            $"UncommittedBytesMax ({UncommittedBytesMax}) must be at least EntryBytesMax ({EntryBytesMax}), so that an entry of the maximum size can be proposed."
+            $"UncommittedBytesMax ({UncommittedBytesMax}) must be at least EntryBytesMax ({EntryBytesMax}), so that "
+                + "an entry of the maximum size can be proposed."
         );
         Require(
             UncommittedEntriesMax is > 0 and <= 1 << 24,

@@ -38,7 +38,7 @@ public sealed class ConsoleFile
         return packed.ToArray();
     }
 
-    // Browsers run a module or apply a style sheet only if it has the correct content type.
+    // Browsers run a module or apply a style sheet only if the content type is correct.
     private static string TypeOf(string name) =>
         Path.GetExtension(name) switch
         {

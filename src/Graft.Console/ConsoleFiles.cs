@@ -19,10 +19,10 @@ public sealed class ConsoleFiles
 
     private const int VersionLength = 12;
 
-    private static readonly Lazy<ConsoleFiles> OfProgram = new(static () => new ConsoleFiles(ReadResources()));
+    private static readonly Lazy<ConsoleFiles> Embedded = new(static () => new ConsoleFiles(ReadResources()));
 
     private readonly Dictionary<string, ConsoleFile> _files;
-    private readonly string? _folder;
+    private readonly string? _directory;
 
     /// <summary>Creates a file set from in-memory content.</summary>
     /// <param name="files">The content of all files, keyed by path with forward slashes.</param>
@@ -37,7 +37,7 @@ public sealed class ConsoleFiles
         }
     }
 
-    private ConsoleFiles(string folder) => (_folder, Version, _files) = (Path.GetFullPath(folder), "", []);
+    private ConsoleFiles(string directory) => (_directory, Version, _files) = (Path.GetFullPath(directory), "", []);
 
     /// <summary>The files embedded in this assembly.</summary>
     /// <remarks>
@@ -45,9 +45,9 @@ public sealed class ConsoleFiles
     /// directory on every request.
     /// </remarks>
     public static ConsoleFiles Current =>
-        IsForDebugging && Environment.GetEnvironmentVariable("GRAFT_UI_DIR") is { Length: > 0 } folder
-            ? new ConsoleFiles(folder)
-            : OfProgram.Value;
+        IsDebugBuild && Environment.GetEnvironmentVariable("GRAFT_UI_DIR") is { Length: > 0 } directory
+            ? new ConsoleFiles(directory)
+            : Embedded.Value;
 
     /// <summary>A hash that changes when any file changes. Empty if the files are read from a directory.</summary>
     public string Version { get; }
@@ -63,10 +63,10 @@ public sealed class ConsoleFiles
 
         // Accept any version prefix, so that a page loaded before an upgrade gets the current files.
         string name = BeginsWithVersion(path) ? path[(VersionLength + 1)..] : path;
-        return _folder is null ? _files.GetValueOrDefault(name) : Read(_folder, name);
+        return _directory is null ? _files.GetValueOrDefault(name) : Read(_directory, name);
     }
 
-    private static bool IsForDebugging =>
+    private static bool IsDebugBuild =>
 #if DEBUG
         true;
 #else
@@ -78,10 +78,10 @@ public sealed class ConsoleFiles
         && path[VersionLength] == '/'
         && path.Take(VersionLength).All(char.IsAsciiHexDigitLower);
 
-    private static ConsoleFile? Read(string folder, string name)
+    private static ConsoleFile? Read(string directory, string name)
     {
-        string path = Path.GetFullPath(Path.Combine(folder, name));
-        return path.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal) && File.Exists(path)
+        string path = Path.GetFullPath(Path.Combine(directory, name));
+        return path.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal) && File.Exists(path)
             ? new ConsoleFile(name, File.ReadAllBytes(path))
             : null;
     }

@@ -5,7 +5,7 @@ namespace Graft.Coordination;
 
 /// <summary>
 /// A fencing token: a number that increases with each new lock holder and each new leader. The protected resource
-/// checks it, and rejects requests with an older token.
+/// checks the token, and rejects requests with an older one.
 /// </summary>
 /// <remarks>
 /// A paused process may briefly continue after another has replaced it. So send the token with each change, and store
@@ -32,16 +32,16 @@ public readonly record struct FencingNumber(long Value) : IComparable<FencingNum
     public static FencingNumber Parse([NotNull] string? text) =>
         TryParse(text, out FencingNumber number)
             ? number
-            : throw new FormatException($"'{text}' is no fencing number. One has up to 19 digits, and nothing else.");
+            : throw new FormatException($"'{text}' is not a valid fencing token. It must consist of 1 to 19 digits.");
 
     /// <summary>Tries to parse the output of <see cref="ToString"/>.</summary>
     /// <param name="text">Digits only. Leading zeros are optional.</param>
     /// <param name="number">The token, or zero if parsing fails.</param>
     public static bool TryParse([NotNullWhen(true)] string? text, out FencingNumber number)
     {
-        bool isOne = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long value);
+        bool isValid = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long value);
         number = new FencingNumber(value);
-        return isOne;
+        return isValid;
     }
 
     public int CompareTo(FencingNumber other) => Value.CompareTo(other.Value);

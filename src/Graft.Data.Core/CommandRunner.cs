@@ -124,13 +124,13 @@ internal sealed class CommandRunner
             IReadOnlyList<BoundStatement> bound = work.Bind();
             return () => bound;
         }
-#pragma warning disable CA1031 // Rethrown at the point where the call would have bound its parameters.
-        catch (Exception wrong)
+#pragma warning disable CA1031 // Rethrown at the point where the call would have bound the parameters.
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
             return () =>
             {
-                ExceptionDispatchInfo.Throw(wrong);
+                ExceptionDispatchInfo.Throw(exception);
                 return [];
             };
         }

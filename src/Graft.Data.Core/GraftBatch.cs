@@ -75,11 +75,11 @@ public sealed class GraftBatch : DbBatch
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">
-    /// A command failed. <see cref="DbException.BatchCommand"/> identifies it.
+    /// A command failed. <see cref="DbException.BatchCommand"/> identifies the command.
     /// </exception>
     public new GraftDataReader ExecuteReader(CommandBehavior behavior = CommandBehavior.Default) =>
         Detached.Wait(() =>
-            NamingAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None))
+            WithFailedCommandAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None))
         );
 
     /// <summary>Executes the batch and returns a reader.</summary>
@@ -88,7 +88,7 @@ public sealed class GraftBatch : DbBatch
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">
-    /// A command failed. <see cref="DbException.BatchCommand"/> identifies it.
+    /// A command failed. <see cref="DbException.BatchCommand"/> identifies the command.
     /// </exception>
     public new Task<GraftDataReader> ExecuteReaderAsync(CancellationToken cancellationToken = default) =>
         ExecuteReaderAsync(CommandBehavior.Default, cancellationToken);
@@ -102,28 +102,32 @@ public sealed class GraftBatch : DbBatch
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">
-    /// A command failed. <see cref="DbException.BatchCommand"/> identifies it.
+    /// A command failed. <see cref="DbException.BatchCommand"/> identifies the command.
     /// </exception>
     public new Task<GraftDataReader> ExecuteReaderAsync(
         CommandBehavior behavior,
         CancellationToken cancellationToken = default
-    ) => NamingAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken));
+    ) => WithFailedCommandAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken));
 
     /// <inheritdoc/>
     public override int ExecuteNonQuery() =>
-        Detached.Wait(() => NamingAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None)));
+        Detached.Wait(() =>
+            WithFailedCommandAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None))
+        );
 
     /// <inheritdoc/>
     public override Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken = default) =>
-        NamingAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), cancellationToken));
+        WithFailedCommandAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), cancellationToken));
 
     /// <inheritdoc/>
     public override object? ExecuteScalar() =>
-        Detached.Wait(() => NamingAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None)));
+        Detached.Wait(() =>
+            WithFailedCommandAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None))
+        );
 
     /// <inheritdoc/>
     public override Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken = default) =>
-        NamingAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), cancellationToken));
+        WithFailedCommandAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), cancellationToken));
 
     /// <inheritdoc/>
     public override void Dispose()
@@ -149,7 +153,7 @@ public sealed class GraftBatch : DbBatch
     private IReadOnlyList<BoundStatement> Bind() =>
         [.. Enumerable.Range(0, BatchCommands.Count).SelectMany(at => BatchCommands[at].Bind(at))];
 
-    private Task<T> NamingAsync<T>(Task<T> running) =>
+    private Task<T> WithFailedCommandAsync<T>(Task<T> running) =>
         Detached.RunAsync(async () =>
         {
             try

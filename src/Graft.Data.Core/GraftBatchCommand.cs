@@ -35,15 +35,15 @@ public sealed class GraftBatchCommand : DbBatchCommand
     }
 
     /// <summary>
-    /// Gets the number of rows that the command changed, counting only the results consumed so far, or −1 if it only
-    /// reads.
+    /// Gets the number of rows that the command changed, counting only the results consumed so far, or −1 for a
+    /// read-only command.
     /// </summary>
     public override int RecordsAffected => _changed.Count;
 
     /// <summary>
     /// Gets or sets the number of rows that the command must change, or null for any number. On a mismatch the whole
     /// batch has no effect, and <see cref="GraftSqlException.RowCountMismatch"/> gives the details. If the command has
-    /// several statements, this applies to the first.
+    /// several statements, the count applies to the first.
     /// </summary>
     public int? ExpectedRowCount { get; set; }
 

@@ -43,7 +43,7 @@ public sealed class GraftCommand : DbCommand
 
     /// <summary>
     /// Gets or sets the timeout in seconds, or 0 for no limit. If a write times out, up to 10 more seconds are spent
-    /// determining whether it took effect. If a node does not respond to a read, another node is given the same time.
+    /// determining the outcome. If a node does not respond to a read, another node is given the same time.
     /// </summary>
     public override int CommandTimeout
     {

@@ -19,7 +19,7 @@ public sealed partial class GraftConnection
     /// <summary>Begins a transaction.</summary>
     /// <param name="deferred">Ignored, because transactions take no locks and never block others.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
-    [SuppressMessage("Style", "IDE0060", Justification = "SqliteConnection has it.")]
+    [SuppressMessage("Style", "IDE0060", Justification = "Matches the signature of SqliteConnection.")]
     public GraftTransaction BeginTransaction(bool deferred) => BeginTransaction(IsolationLevel.Unspecified);
 
     /// <inheritdoc cref="BeginTransaction(IsolationLevel)"/>
@@ -41,7 +41,7 @@ public sealed partial class GraftConnection
             );
 
     /// <summary>
-    /// Runs a function in a transaction and commits it. After a transient failure, such as a conflict or a missing
+    /// Runs a function in a transaction and then commits. After a transient failure, such as a conflict or a missing
     /// leader, the transaction is retried until <see cref="DefaultTimeout"/> elapses. The function should therefore
     /// have no side effects outside the transaction.
     /// </summary>
@@ -51,7 +51,7 @@ public sealed partial class GraftConnection
     /// <returns>The function's result from the attempt that committed.</returns>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     /// <exception cref="GraftSqlException">
-    /// The transaction was not committed, or the exception reports that its outcome is unknown.
+    /// The transaction was not committed, or the outcome is unknown (<see cref="GraftSqlException.IsOutcomeUnknown"/>).
     /// </exception>
     public Task<T> InTransactionAsync<T>(
         Func<GraftTransaction, Task<T>> work,
@@ -63,8 +63,8 @@ public sealed partial class GraftConnection
     }
 
     /// <summary>
-    /// Runs a function in a transaction and commits it. After a transient failure the transaction is retried, so the
-    /// function should have no side effects outside it.
+    /// Runs a function in a transaction and then commits. After a transient failure the transaction is retried, so the
+    /// function should have no side effects outside the transaction.
     /// </summary>
     /// <param name="work">The function. While it runs, the connection's commands belong to the transaction.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -108,7 +108,7 @@ public sealed partial class GraftConnection
             );
         }
 
-        // The statements would otherwise be committed immediately.
+        // A SQL statement has ended the transaction, so these statements would be committed immediately.
         if (
             transaction is not null
             && _session is { IsInTransaction: false }

@@ -124,7 +124,9 @@ public sealed partial class GraftConnection : DbConnection
     /// <param name="databaseName">Ignored.</param>
     /// <exception cref="NotSupportedException">Always thrown.</exception>
     public override void ChangeDatabase(string databaseName) =>
-        throw new NotSupportedException("A cluster has one database, so there is no other one to change to.");
+        throw new NotSupportedException(
+            "Changing the database is not supported, because a cluster has only one database."
+        );
 
     /// <summary>Creates a command associated with this connection and its active transaction.</summary>
     public new GraftCommand CreateCommand() => new(null, this, _transaction);
@@ -148,10 +150,10 @@ public sealed partial class GraftConnection : DbConnection
     }
 
     /// <summary>
-    /// Resolves a write whose outcome was unknown (see <see cref="GraftSqlException.UnknownWrite"/>). If the write has
-    /// not taken effect by then, it never will.
+    /// Resolves a write whose outcome was unknown (see <see cref="GraftSqlException.UnknownWrite"/>). The outcome is
+    /// final: a write that has not been applied by then never will be.
     /// </summary>
-    /// <param name="write">The id of the write.</param>
+    /// <param name="write">The ID of the write.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>Whether the write took effect.</returns>
     /// <exception cref="GraftSqlException">The outcome is not known yet, or can no longer be determined.</exception>
@@ -170,9 +172,9 @@ public sealed partial class GraftConnection : DbConnection
         });
 
     /// <summary>
-    /// Clears the pool for a connection string. Its shared sockets close once the currently open connections have
-    /// closed, and later connections use new ones. The sockets of a <see cref="GraftDataSource"/> are closed by
-    /// disposing it.
+    /// Clears the pool for a connection string. The shared sockets close once the currently open connections have
+    /// closed, and later connections use new sockets. To close the sockets of a <see cref="GraftDataSource"/>, dispose
+    /// the data source.
     /// </summary>
     /// <param name="connection">Any connection with that connection string.</param>
     public static void ClearPool(GraftConnection connection)
@@ -322,9 +324,9 @@ public sealed partial class GraftConnection : DbConnection
         });
         return Detached.RunAsync(async () =>
         {
-            if (await closing is { } left)
+            if (await closing is { } cluster)
             {
-                await LeaveAsync(left);
+                await LeaveAsync(cluster);
             }
         });
     }

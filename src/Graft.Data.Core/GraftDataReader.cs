@@ -193,7 +193,7 @@ public sealed class GraftDataReader : DbDataReader
     }
 
     /// <summary>
-    /// Returns metadata about the result's columns. This queries the cluster for their source tables.
+    /// Returns metadata about the result's columns. This method queries the cluster for the source tables.
     /// </summary>
     public override DataTable GetSchemaTable() => SchemaTable.Of(_connection, Rows());
 

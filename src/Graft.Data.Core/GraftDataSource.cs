@@ -6,11 +6,12 @@ namespace Graft.Data;
 /// A source of connections to a cluster that share one client. Use one instance for the whole application.
 /// </summary>
 /// <remarks>
-/// After it is disposed, no more connections can open, and the sockets close with the last open connection.
+/// After the data source is disposed, no more connections can open, and the sockets close with the last open
+/// connection.
 /// </remarks>
 public sealed class GraftDataSource : DbDataSource
 {
-    /// <summary>Creates a data source. It does not connect until the first connection opens.</summary>
+    /// <summary>Creates a data source, which does not connect until the first connection opens.</summary>
     /// <param name="connectionString">
     /// The connection string, such as <c>Host=node1:8080,node2:8080,node3:8080</c>.
     /// </param>

@@ -4,12 +4,12 @@ using System.Data.Common;
 namespace Graft.Data;
 
 /// <summary>
-/// A transaction with optimistic concurrency control. It sees a snapshot of the database from when it began, plus its
-/// own changes, and never blocks others.
+/// A transaction with optimistic concurrency control. It sees a snapshot of the database as of the start of the
+/// transaction, plus its own changes, and never blocks other clients.
 /// </summary>
 /// <remarks>
 /// <see cref="Commit"/> fails with <c>SqliteExtendedErrorCode</c> 517 if other writes have changed the results that the
-/// transaction received. The transaction then has no effect; retry it from the start.
+/// transaction received. In that case nothing is applied; retry the transaction from the start.
 /// </remarks>
 public sealed class GraftTransaction : DbTransaction
 {
@@ -31,7 +31,7 @@ public sealed class GraftTransaction : DbTransaction
 
     /// <summary>Commits the transaction.</summary>
     /// <exception cref="GraftSqlException">
-    /// The transaction was not committed, or the exception reports that its outcome is unknown.
+    /// The transaction was not committed, or the outcome is unknown (<see cref="GraftSqlException.IsOutcomeUnknown"/>).
     /// </exception>
     public override void Commit() => Detached.Wait(() => EndAsync(isCommit: true));
 
@@ -40,7 +40,7 @@ public sealed class GraftTransaction : DbTransaction
     /// Observed only before the commit is sent. After that, the outcome is always awaited.
     /// </param>
     /// <exception cref="GraftSqlException">
-    /// The transaction was not committed, or the exception reports that its outcome is unknown.
+    /// The transaction was not committed, or the outcome is unknown (<see cref="GraftSqlException.IsOutcomeUnknown"/>).
     /// </exception>
     public override Task CommitAsync(CancellationToken cancellationToken = default) =>
         cancellationToken.IsCancellationRequested ? Task.FromCanceled(cancellationToken) : EndAsync(isCommit: true);

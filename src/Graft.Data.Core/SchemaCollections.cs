@@ -100,9 +100,9 @@ internal static class SchemaCollections
     internal static DataTable Read(GraftConnection connection, string name, string?[]? restrictions)
     {
         bool Is(string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);
-        string?[] told = restrictions ?? [];
+        string?[] specified = restrictions ?? [];
         Collection? collection = Array.Find(All, each => Is(each.Name));
-        if (told.Length > (collection?.Restrictions.Length ?? 0))
+        if (specified.Length > (collection?.Restrictions.Length ?? 0))
         {
             throw new ArgumentException(
                 $"More restrictions were provided than the collection '{name}' supports.",
@@ -110,7 +110,7 @@ internal static class SchemaCollections
             );
         }
 
-        return collection is not null ? Read(connection, collection, told)
+        return collection is not null ? Read(connection, collection, specified)
             : Is(DbMetaDataCollectionNames.MetaDataCollections) ? Collections()
             : Is(DbMetaDataCollectionNames.Restrictions) ? Restrictions()
             : Is(DbMetaDataCollectionNames.ReservedWords) ? ReservedWords()

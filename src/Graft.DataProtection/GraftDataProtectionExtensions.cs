@@ -18,7 +18,7 @@ public static class GraftDataProtectionExtensions
     /// </summary>
     /// <remarks>
     /// The framework loads the keys while the host starts. That load waits up to <c>DefaultTimeout</c> for the node to
-    /// start and find a leader. If it times out, the first request tries again. Without a quorum, the node continues
+    /// start and find a leader. After a timeout, the first request tries again. Without a quorum, the node continues
     /// with its local copy of the keys. Keys are stored in the nodes' files as the framework provides them, so call
     /// <c>ProtectKeysWithCertificate</c> to encrypt them at rest.
     /// </remarks>

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Graft.DataProtection;
 
 /// <summary>Stores data protection keys and their revocations as entries of a replicated dictionary.</summary>
-/// <remarks>The framework calls it synchronously, but rarely: at startup and then once a day.</remarks>
+/// <remarks>The framework calls the repository synchronously, but rarely: at startup and then once a day.</remarks>
 internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, KeyElement> elements, ILogger logger)
     : IDeletableXmlRepository
 {
@@ -42,10 +42,10 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
         {
             return await elements.ListAsync().ToListAsync();
         }
-        catch (ReadFailedException unread)
+        catch (ReadFailedException exception)
         {
-            // Fall back to the local keys. The framework refreshes only once a day, and they are at least that fresh if
-            // this node was running.
+            // Fall back to the local keys. The framework refreshes only once a day, and the local keys are at least
+            // that fresh if this node was running.
             List<ReplicatedEntry<string, KeyElement>> known = await elements
                 .ListAsync(consistency: ReadConsistency.Local)
                 .ToListAsync();
@@ -54,7 +54,7 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
                 throw;
             }
 
-            Log.ReadLocally(logger, known.Count, unread.Message);
+            Log.ReadLocally(logger, known.Count, exception.Message);
             return known;
         }
     }
@@ -65,8 +65,8 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
         {
             try
             {
-                // If the name exists, either an earlier attempt with an unknown outcome stored this element, or it is a
-                // different element and needs a new name.
+                // If the name exists, either an earlier attempt with an unknown outcome stored this element, or a
+                // different element has the name, and this one needs a new name.
                 if (
                     await elements.TrySetAsync(name, element, version: 0) is null
                     && (await elements.GetAsync(name))?.Value != element
@@ -118,14 +118,16 @@ internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, K
         [LoggerMessage(
             1502,
             LogLevel.Warning,
-            "No majority says which data-protection keys are the newest. This node uses its own {Count}. {Reason}"
+            "Failed to read the latest data protection keys from a quorum. Using this node's local copy (key count: "
+                + "{Count}). {Reason}"
         )]
         internal static partial void ReadLocally(ILogger logger, int count, string reason);
 
         [LoggerMessage(
             1503,
             LogLevel.Warning,
-            "The data-protection key {Name} wasn't deleted, nor those behind it. {Reason}"
+            "Failed to delete data protection key {Name}. The keys after it in deletion order were not deleted "
+                + "either. {Reason}"
         )]
         internal static partial void NotDeleted(ILogger logger, string name, string reason);
     }

@@ -8,7 +8,9 @@ namespace Graft.DatabasePages;
 /// application's transactions.
 /// </summary>
 /// <remarks>
-/// Every node, including the one that runs the application, keeps a private copy of the databases. The application's files are created from that copy at each start. The copy is thus identical on all nodes, even if the application dies mid-transaction (docs/internals/pages.md).
+/// Every node, including the one that runs the application, keeps a private copy of the databases. The application's
+/// files are created from that copy at each start. The copy is thus identical on all nodes, even if the application
+/// dies mid-transaction (docs/internals/pages.md).
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     : IDiskStateMachine,
@@ -28,7 +30,10 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <inheritdoc cref="PageStore.IsDiscarded"/>
     internal bool IsDiscarded => _store is { IsDiscarded: true };
 
-    /// <summary>The latest run. Must not be read concurrently with other calls to the state machine, so use <see cref="GraftGroup.VisitAsync"/>.</summary>
+    /// <summary>
+    /// The latest run. Must not be read concurrently with other calls to the state machine, so use
+    /// <see cref="GraftGroup.VisitAsync"/>.
+    /// </summary>
     internal LastRun Run => _catalog.Run;
 
     private PageStore Store => _store ?? throw new InvalidOperationException("The page store is not open.");
@@ -96,7 +101,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Accepts commands that discard a transaction's parts even on a full disk, because those parts may have filled the disk.
+    /// Accepts commands that discard a transaction's parts even on a full disk, because those parts may have filled the
+    /// disk.
     /// </summary>
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
@@ -135,7 +141,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Captures the current state of the databases, to create the application's files from. Must not run concurrently with other calls to the state machine.
+    /// Captures the current state of the databases, to create the application's files from. Must not run concurrently
+    /// with other calls to the state machine.
     /// </summary>
     internal PageSource OpenSource()
     {

@@ -43,7 +43,9 @@ internal sealed class DetachedEntityTracker
             if (entry.State == EntityState.Detached && FindChange(entry.CurrentValues, values) is { } changed)
             {
                 throw new InvalidOperationException(
-                    $"The transaction function modified {entry.Metadata.DisplayName()}.{changed.Name} on an entity that was loaded before the transaction started, so the change would not be saved. Load the entity inside the function."
+                    $"The transaction function modified {entry.Metadata.DisplayName()}.{changed.Name} on an entity "
+                        + "that was loaded before the transaction started, so the change would not be saved. "
+                        + "Load the entity inside the function."
                 );
             }
         }

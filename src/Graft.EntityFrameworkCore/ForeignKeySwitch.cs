@@ -5,7 +5,8 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// The pragma that disables foreign key enforcement while tables are dropped. The pragma is sent in the same request as the drops, and the server checks all keys at the end of that request.
+/// The pragma that disables foreign key enforcement while tables are dropped. The pragma is sent in the same request as
+/// the drops, and the server checks all keys at the end of that request.
 /// </summary>
 internal static class ForeignKeySwitch
 {
@@ -20,7 +21,8 @@ internal static class ForeignKeySwitch
     internal static bool Is(MigrationCommand command) => command.CommandText.AsSpan().Trim() is Off or On;
 
     /// <summary>
-    /// Re-enables enforcement after a failure. The connection remembers the setting, and the statement that would have re-enabled enforcement never ran.
+    /// Re-enables enforcement after a failure. The connection remembers the setting, and the statement that would have
+    /// re-enabled enforcement never ran.
     /// </summary>
     /// <param name="connection">An open connection.</param>
     internal static void TurnOn(IRelationalConnection connection)

@@ -59,7 +59,8 @@ public static class GraftDatabaseFacadeExtensions
         if (context.ChangeTracker.HasChanges())
         {
             throw new InvalidOperationException(
-                "The context has unsaved changes. Save them before starting the transaction, or make them inside the transaction function, which may run more than once."
+                "The context has unsaved changes. Save them before starting the transaction, or make them inside "
+                    + "the transaction function, which may run more than once."
             );
         }
 

@@ -52,7 +52,8 @@ public static class GraftDbContextOptionsBuilderExtensions
         if (connection is SqliteConnection)
         {
             throw new ArgumentException(
-                "UseGraft does not support SqliteConnection, which opens a local file. Pass a GraftConnection or a connection string such as Host=a:8080,b:8080,c:8080.",
+                "UseGraft does not support SqliteConnection, which opens a local file. "
+                    + "Pass a GraftConnection or a connection string such as Host=a:8080,b:8080,c:8080.",
                 nameof(connection)
             );
         }

@@ -46,7 +46,9 @@ internal sealed class GraftHistoryRepository(HistoryRepositoryDependencies depen
 
     private static NotSupportedException IdempotentScriptsNotSupported() =>
         new(
-            "Idempotent migration scripts are not supported, because SQLite has no IF statement. Use 'dotnet ef database update' or a migration bundle ('dotnet ef migrations bundle'), which apply only the pending migrations."
+            "Idempotent migration scripts are not supported, because SQLite has no IF statement. Use 'dotnet ef "
+                + "database update' or a migration bundle ('dotnet ef migrations bundle'), which apply only the "
+                + "pending migrations."
         );
 
     private string Literal(string text) =>

@@ -9,7 +9,8 @@ using IsolationLevel = System.Data.IsolationLevel;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// Sends all commands of a migration as one write. The migration and the history row are thus atomic, so a killed migrator leaves no partial migration. A single write also never conflicts with the writes of a running application.
+/// Sends all commands of a migration as one write. The migration and the history row are thus atomic, so a killed
+/// migrator leaves no partial migration. A single write also never conflicts with the writes of a running application.
 /// </summary>
 internal sealed class GraftMigrationCommandExecutor(
     IExecutionStrategy strategy,
@@ -93,7 +94,9 @@ internal sealed class GraftMigrationCommandExecutor(
         )
         {
             throw new NotSupportedException(
-                "This migration cannot run in a user-initiated transaction, because it rebuilds a table or contains a command that must run outside a transaction, or because retries on failure are enabled. Run the migration without a transaction; each migration is already atomic."
+                "This migration cannot run in a user-initiated transaction, because it rebuilds a table or contains "
+                    + "a command that must run outside a transaction, or because retries on failure are enabled. "
+                    + "Run the migration without a transaction; each migration is already atomic."
             );
         }
     }

@@ -6,7 +6,9 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// Generates migration SQL like the SQLite generator, but keeps each migration atomic. For many schema changes, the SQLite generator rebuilds the table and disables foreign keys while dropping the old one. SQLite allows that only outside a transaction, which splits the migration into steps. This class moves the pragma to the start instead.
+/// Generates migration SQL like the SQLite generator, but keeps each migration atomic. For many schema changes, the
+/// SQLite generator rebuilds the table and disables foreign keys while dropping the old one. SQLite allows that only
+/// outside a transaction, which splits the migration into steps. This class moves the pragma to the start instead.
 /// </summary>
 internal sealed class GraftMigrationsSqlGenerator(
     MigrationsSqlGeneratorDependencies dependencies,

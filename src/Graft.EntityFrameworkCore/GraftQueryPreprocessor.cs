@@ -4,8 +4,9 @@ using Microsoft.EntityFrameworkCore.Query;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// Evaluates <c>DateTime.Now</c> in queries in the application's time zone, as with a local file. In SQL it would use
-/// the cluster's time zone, so it is replaced with a parameter that is evaluated on each execution.
+/// Evaluates <c>DateTime.Now</c> in queries in the application's time zone, as with a local file. The SQL translation
+/// would use the cluster's time zone, so the expression is replaced with a parameter that is evaluated on each
+/// execution.
 /// </summary>
 internal sealed class GraftQueryPreprocessor(
     QueryTranslationPreprocessorDependencies dependencies,

@@ -25,13 +25,13 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
     // a connection string before the connection opens.
     private Func<DbConnection> FindSource()
     {
-        string? told = ConnectionString;
-        DbDataSource? source = told is not null
+        string? connectionString = ConnectionString;
+        DbDataSource? source = connectionString is not null
             ? null
             : Dependencies.ContextOptions.FindExtension<GraftOptionsExtension>()?.DataSource
                 ?? Dependencies
                     .ContextOptions.FindExtension<CoreOptionsExtension>()
                     ?.ApplicationServiceProvider?.GetService<GraftDataSource>();
-        return source is null ? () => new GraftConnection(told) : source.CreateConnection;
+        return source is null ? () => new GraftConnection(connectionString) : source.CreateConnection;
     }
 }

@@ -12,8 +12,8 @@ namespace Microsoft.EntityFrameworkCore;
 /// </summary>
 public class GraftRetryingExecutionStrategy : ExecutionStrategy
 {
-    // An election takes a second or two, so delays start short and double. A conflict is already over when it is
-    // reported, so its delay only separates transactions that would collide again.
+    // An election takes a second or two, so delays start short and double. By the time a conflict is reported, the
+    // other transaction has already committed, so that delay only separates transactions that would collide again.
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ConflictDelay = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan ConflictDelayMax = TimeSpan.FromMilliseconds(16);
@@ -24,7 +24,7 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
     private readonly int? _secondsMax;
 
     private WriteId? _unknown;
-    private bool _isVoid;
+    private bool _isKnownNotApplied;
 
     /// <summary>Creates the strategy for a context.</summary>
     /// <param name="dependencies">The execution strategy dependencies.</param>
@@ -50,8 +50,8 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
     internal static TimeSpan DefaultMaxRetryDelay { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Returns whether the commit with the unknown outcome took effect. If not, it never will, and the operation is
-    /// retried.
+    /// Returns whether the commit with the unknown outcome was applied. If not, the commit never will be, and the
+    /// operation is retried.
     /// </summary>
     internal async Task<bool> HasTakenEffectAsync(CancellationToken cancellation)
     {
@@ -62,7 +62,7 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
             bool hasTakenEffect =
                 _unknown is { } write
                 && await ((GraftConnection)database.GetDbConnection()).HasTakenEffectAsync(write, cancellation);
-            _isVoid = !hasTakenEffect;
+            _isKnownNotApplied = !hasTakenEffect;
             return hasTakenEffect;
         }
         finally
@@ -73,16 +73,17 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
 
     /// <inheritdoc/>
     protected override bool ShouldRetryOn(Exception exception) =>
-        exception is GraftSqlException failed && (failed.IsTransient || (failed.IsOutcomeUnknown && _isVoid));
+        exception is GraftSqlException failed
+        && (failed.IsTransient || (failed.IsOutcomeUnknown && _isKnownNotApplied));
 
     /// <summary>
-    /// Returns true only if the response to a commit was lost and its outcome could not be determined in time.
+    /// Returns true only if the response to a commit was lost and the outcome could not be determined in time.
     /// </summary>
     /// <param name="exception">The exception that the operation threw.</param>
     protected override bool ShouldVerifySuccessOn(Exception exception)
     {
         _unknown = (exception as GraftSqlException)?.UnknownWrite;
-        _isVoid = false;
+        _isKnownNotApplied = false;
         return _unknown is not null;
     }
 
@@ -102,8 +103,8 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
         double longest = isConflict
             ? Math.Min(ConflictDelay.TotalSeconds * attempt, ConflictDelayMax.TotalSeconds)
             : Math.Min(FirstDelay.TotalSeconds * Math.Pow(2, attempt - 1), MaxRetryDelay.TotalSeconds);
-        double drawn = isConflict ? Random.NextDouble() : 0.5 + (Random.NextDouble() / 2);
-        return TimeSpan.FromSeconds(Math.Min(longest * drawn, MaxRetryDelay.TotalSeconds));
+        double jitter = isConflict ? Random.NextDouble() : 0.5 + (Random.NextDouble() / 2);
+        return TimeSpan.FromSeconds(Math.Min(longest * jitter, MaxRetryDelay.TotalSeconds));
     }
 
     // Entity Framework wraps the exceptions thrown during a save.

@@ -53,8 +53,8 @@ public static class GraftServiceCollectionExtensions
             .TryAdd<IHistoryRepository, GraftHistoryRepository>()
             .TryAdd<IQueryTranslationPreprocessorFactory, GraftQueryPreprocessorFactory>();
 
-        // Types, LINQ translation and conventions all come from the SQLite provider. Remove its provider registration,
-        // because a context can have only one.
+        // Types, LINQ translation and conventions all come from the SQLite provider. Remove SQLite's IDatabaseProvider
+        // registration, because a context can have only one provider.
         ServiceDescriptor[] before = [.. services];
         services.AddEntityFrameworkSqlite();
         foreach (ServiceDescriptor added in services.Except(before).ToArray())

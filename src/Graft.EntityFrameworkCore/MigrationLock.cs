@@ -5,8 +5,8 @@ namespace Graft.EntityFrameworkCore;
 
 /// <summary>
 /// A lock that admits one migrator at a time. The others wait and then find nothing to do. The lock is a lease, stored
-/// as a row that its owner renews, so the lock of a killed migrator expires after <see cref="Lifetime"/>. Even if two
-/// migrators run at once, each migration takes effect once, because its history row is unique and part of the same
+/// as a row that the owner renews, so the lock of a killed migrator expires after <see cref="Lifetime"/>. Even if two
+/// migrators run at once, each migration is applied only once, because its history row is unique and part of the same
 /// write.
 /// </summary>
 internal sealed class MigrationLock : IMigrationsDatabaseLock
@@ -16,14 +16,14 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
     // Uses the cluster's time, so clock skew between migrators does not matter.
     private const string Now = "strftime('%Y-%m-%d %H:%M:%f', 'now')";
 
-    /// <summary>The time after which the lock expires unless it is renewed.</summary>
+    /// <summary>The time after which the lock expires unless renewed.</summary>
     internal static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Renewal = Lifetime / 4;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
 
-    // Matches the table that Entity Framework creates for SQLite, because an imported database may already contain it,
-    // even with a row.
+    // Matches the table that Entity Framework creates for SQLite, because an imported database may already contain that
+    // table, even with a row.
     private static readonly string Take = $"""
         CREATE TABLE IF NOT EXISTS "{Table}" (
             "Id" INTEGER NOT NULL CONSTRAINT "PK_{Table}" PRIMARY KEY,

@@ -18,7 +18,9 @@ internal sealed class SaveCommand(
     IReadOnlyList<int?> expected
 ) : RelationalCommand(dependencies, built.CommandText, built.LogCommandText, built.Parameters)
 {
-    /// <summary>The most recently created command and its id in Entity Framework's events.</summary>
+    /// <summary>
+    /// The most recently created command, and the ID that identifies it in Entity Framework's events.
+    /// </summary>
     internal (DbCommand Command, Guid Id)? Last { get; private set; }
 
     public override DbCommand CreateDbCommand(
@@ -35,8 +37,9 @@ internal sealed class SaveCommand(
         else if (parameterObject.Connection.CurrentTransaction is null)
         {
             throw new InvalidOperationException(
-                $"An interceptor has replaced the GraftCommand of a save by a {command.GetType()}, which can't undo "
-                    + "the save if one of its rows is missing. Begin a transaction first, or leave this command as it is."
+                $"An interceptor replaced the GraftCommand of SaveChanges with a {command.GetType()}, which can't "
+                    + "roll back the save if a row is missing. Begin a transaction first, or don't "
+                    + "replace this command."
             );
         }
 

@@ -69,12 +69,13 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
             }
         }
 
-        // While foreign keys are enforced, SQLite adds a column with a reference only if it is NULL in every row.
+        // While foreign keys are enforced, SQLite adds a column with a reference only if the column is NULL in every
+        // row.
         return hasValueForKey ? [Switch(ForeignKeySwitch.Off), .. rewritten, Switch(ForeignKeySwitch.On)] : rewritten;
     }
 
-    // The SQLite generator rebuilds tables last. An application's SQL may rely on that to read a column dropped earlier
-    // in the migration, or to fill one that becomes NOT NULL.
+    // The SQLite generator rebuilds tables last. An application's SQL may rely on that order to read a column that was
+    // dropped earlier in the migration, or to fill a column that becomes NOT NULL.
     private static bool HasSqlAfterChange(IReadOnlyList<MigrationOperation> operations) =>
         operations
             .SkipWhile(static each =>
@@ -84,8 +85,9 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
 
     private static SqlOperation Switch(string pragma) => new() { Sql = pragma, SuppressTransaction = true };
 
-    // A rebuild drops several columns at once, including computed columns that depend on each other. It also orders the
-    // columns as in the model, which matters if other columns are added.
+    // Use a rebuild if another column of the same table is dropped, added or renamed. A rebuild drops several columns
+    // at once, including computed columns that depend on each other, and orders the columns as in the model, which
+    // matters if columns are added.
     private static bool IsDroppedAlone(DropColumnOperation dropped, IReadOnlyList<MigrationOperation> operations) =>
         operations.Count(each =>
             each switch
@@ -111,11 +113,12 @@ internal sealed class TableAlteration(MigrationsSqlGeneratorDependencies depende
                 && (column.IsNullable || column.DefaultValue is not null)
             );
 
-    private static bool HasSameAnnotations(IAnnotatable one, IAnnotatable other) =>
-        one.GetAnnotations()
+    private static bool HasSameAnnotations(IAnnotatable first, IAnnotatable second) =>
+        first
+            .GetAnnotations()
             .Select(static each => (each.Name, each.Value))
             .ToHashSet()
-            .SetEquals(other.GetAnnotations().Select(static each => (each.Name, each.Value)));
+            .SetEquals(second.GetAnnotations().Select(static each => (each.Name, each.Value)));
 
     private bool ChangesNullabilityAlone(AlterColumnOperation altered)
     {

@@ -114,7 +114,7 @@ public static class GraftGrpcExtensions
         if (endpoints.ServiceProvider.GetService<NodeAccess>() is null)
         {
             throw new InvalidOperationException(
-                "What serves gRPC isn't there yet. Call builder.Services.AddGraftGrpc() first."
+                "The Graft gRPC services are not registered. Call builder.Services.AddGraftGrpc() first."
             );
         }
     }

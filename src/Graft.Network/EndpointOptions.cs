@@ -9,7 +9,7 @@ namespace Graft.Network;
 /// </remarks>
 public sealed record EndpointOptions
 {
-    /// <summary>The id of this node.</summary>
+    /// <summary>The ID of this node.</summary>
     public required NodeId Node { get; init; }
 
     /// <summary>
@@ -33,14 +33,14 @@ public sealed record EndpointOptions
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The timeout for the handshake, enforced by both sides. Slower connections are closed (bug museum L07). The
-    /// default is five seconds.
+    /// The timeout for the handshake, enforced by both sides. Slower connections are closed (bug L07 in
+    /// docs/internals/museum.md). The default is five seconds.
     /// </summary>
     public TimeSpan HelloTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The election timeout that this node reports to others, whose leases must not exceed it. Zero for a node that
-    /// never votes.
+    /// The election timeout that this node reports to other nodes, whose leases must not exceed this value. Zero for a
+    /// node that never votes.
     /// </summary>
     public TimeSpan ElectionTimeout { get; init; }
 
@@ -58,8 +58,8 @@ public sealed record EndpointOptions
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The initial delay between connection attempts. It doubles up to <see cref="BackOffMax"/>, and each delay is
-    /// jittered to between 0.5 and 1.5 times its value. The default is 50 ms.
+    /// The initial delay between connection attempts. The delay doubles up to <see cref="BackOffMax"/>, and is
+    /// multiplied by a random factor between 0.5 and 1.5. The default is 50 ms.
     /// </summary>
     public TimeSpan BackOffMin { get; init; } = TimeSpan.FromMilliseconds(50);
 
@@ -70,8 +70,9 @@ public sealed record EndpointOptions
     public TimeSpan BackOffMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The maximum number of concurrent client connections. Further clients are refused as busy and try another node
-    /// (bug museum L09). One address may use at most three quarters of the limit. The default is 1,024.
+    /// The maximum number of concurrent client connections. Further clients are rejected as busy and try another node
+    /// (bug L09 in docs/internals/museum.md). One address may use at most three quarters of the limit. The default is
+    /// 1,024.
     /// </summary>
     public int ClientConnectionsMax { get; init; } = 1024;
 
@@ -82,21 +83,21 @@ public sealed record EndpointOptions
     public int NodeConnectionsMax { get; init; } = 256;
 
     /// <summary>
-    /// The maximum number of connections that have not completed the handshake. When it is reached, a new connection
-    /// evicts the oldest one from the address that has the most. The default is 256.
+    /// The maximum number of connections that have not completed the handshake. At the limit, a new connection evicts
+    /// the oldest one from the address that has the most. The default is 256.
     /// </summary>
     public int UnheardConnectionsMax { get; init; } = 256;
 
     /// <summary>
     /// The byte limit for partially received frames larger than 64 KiB, applied separately to clients and to nodes.
-    /// Beyond it, requests are rejected as overloaded and batches are dropped, in both cases unread. The default is 128
-    /// MiB.
+    /// Beyond the limit, requests are rejected as overloaded and batches are dropped, in both cases unread. The default
+    /// is 128 MiB.
     /// </summary>
     public long UnfinishedBytesMax { get; init; } = 128L << 20;
 
     /// <summary>
-    /// The limit on bytes queued for one connection: messages to a peer, or responses to a caller. Beyond it, messages
-    /// are dropped, and responses wait and count as in-flight requests. Must be at least 4,096.
+    /// The limit on bytes queued for one connection: messages to a peer, or responses to a caller. Beyond the limit,
+    /// messages are dropped, and responses wait and count as in-flight requests. Must be at least 4,096.
     /// </summary>
     /// <remarks>
     /// The default is twice the largest frame, so that one frame can accumulate while another is being written.
@@ -104,15 +105,16 @@ public sealed record EndpointOptions
     public int QueuedBytesMax { get; init; } = 2 * (WireLimits.BatchBytesMax + (64 << 10));
 
     /// <summary>
-    /// The limit on bytes of received entries that the host has not yet released. Beyond it, appends are dropped, but
-    /// messages without entries are still delivered. The default is 256 MiB.
+    /// The limit on bytes of received entries that the host has not yet released. Beyond the limit, appends are
+    /// dropped, but messages without entries are still delivered. The default is 256 MiB.
     /// </summary>
     public long ReceivedBytesMax { get; init; } = 256L << 20;
 
     /// <summary>
-    /// The maximum number of in-flight requests per connection. The default is 1,024. A request that exceeds this limit
-    /// or one of the next three is rejected with <see cref="CallStatus.Overloaded"/>. A response that is waiting for
-    /// buffer space counts as a request of its size.
+    /// The maximum number of in-flight requests per connection. The default is 1,024. A request that exceeds this
+    /// limit, <see cref="CallBytesPerConnectionMax"/>, <see cref="CallsMax"/> or <see cref="CallBytesMax"/> is rejected
+    /// with <see cref="CallStatus.Overloaded"/>. A response that is waiting for buffer space counts as a request of the
+    /// same size.
     /// </summary>
     public int CallsPerConnectionMax { get; init; } = 1024;
 
@@ -137,7 +139,7 @@ public sealed record EndpointOptions
     public TimeSpan OverloadedRetryAfter { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The maximum number of snapshots being sent concurrently. Further requests are refused with
+    /// The maximum number of snapshots being sent concurrently. Further requests are rejected with
     /// <see cref="SnapshotRefusal.Busy"/>. The default is four.
     /// </summary>
     public int SnapshotsMax { get; init; } = 4;
@@ -169,45 +171,54 @@ public sealed record EndpointOptions
     /// <exception cref="ArgumentException">A value is out of range, or two values are inconsistent.</exception>
     internal void ThrowIfInvalid()
     {
-        Check(Incarnation != Incarnation.Unknown, nameof(Incarnation), "a running node has one");
+        Check(Incarnation != Incarnation.Unknown, nameof(Incarnation), "must not be Unknown");
         Check(
             ConnectTimeout > TimeSpan.Zero && HelloTimeout > TimeSpan.Zero,
             nameof(HelloTimeout),
-            "timeouts are above zero"
+            "must be positive, and so must ConnectTimeout"
         );
-        Check(PingInterval > TimeSpan.Zero, nameof(PingInterval), "above zero");
+        Check(PingInterval > TimeSpan.Zero, nameof(PingInterval), "must be positive");
         Check(
             SilenceMax >= PingInterval * 2,
             nameof(SilenceMax),
-            "at least two ping intervals, or a ping that is late looks like a death"
+            "must be at least twice PingInterval, or one late ping would be mistaken for a dead connection"
         );
         Check(
             BackOffMin > TimeSpan.Zero && BackOffMax >= BackOffMin,
             nameof(BackOffMin),
-            "above zero and at most BackOffMax"
+            "must be positive and at most BackOffMax"
         );
         Check(
             ClientConnectionsMax > 0 && NodeConnectionsMax > 0 && UnheardConnectionsMax > 0,
             nameof(ClientConnectionsMax),
-            "above zero"
+            "must be positive, and so must NodeConnectionsMax and UnheardConnectionsMax"
         );
-        Check(UnfinishedBytesMax > 0, nameof(UnfinishedBytesMax), "above zero");
-        Check(QueuedBytesMax >= 4096, nameof(QueuedBytesMax), "at least 4,096");
-        Check(ReceivedBytesMax > 0, nameof(ReceivedBytesMax), "above zero");
-        Check(CallsPerConnectionMax > 0 && CallBytesPerConnectionMax > 0, nameof(CallsPerConnectionMax), "above zero");
-        Check(CallsMax > 0 && CallBytesMax > 0, nameof(CallsMax), "above zero");
-        Check(SnapshotsMax > 0 && SnapshotBytesPerSecond > 0, nameof(SnapshotsMax), "above zero");
+        Check(UnfinishedBytesMax > 0, nameof(UnfinishedBytesMax), "must be positive");
+        Check(QueuedBytesMax >= 4096, nameof(QueuedBytesMax), "must be at least 4,096");
+        Check(ReceivedBytesMax > 0, nameof(ReceivedBytesMax), "must be positive");
+        Check(
+            CallsPerConnectionMax > 0 && CallBytesPerConnectionMax > 0,
+            nameof(CallsPerConnectionMax),
+            "must be positive, and so must CallBytesPerConnectionMax"
+        );
+        Check(CallsMax > 0 && CallBytesMax > 0, nameof(CallsMax), "must be positive, and so must CallBytesMax");
+        Check(
+            SnapshotsMax > 0 && SnapshotBytesPerSecond > 0,
+            nameof(SnapshotsMax),
+            "must be positive, and so must SnapshotBytesPerSecond"
+        );
         Check(
             SnapshotChunkBytes is > 0 and <= WireLimits.ChunkBytesMax,
             nameof(SnapshotChunkBytes),
-            $"1 to {WireLimits.ChunkBytesMax}"
+            $"must be between 1 and {WireLimits.ChunkBytesMax}"
         );
-        Check(SnapshotPatience > TimeSpan.Zero, nameof(SnapshotPatience), "above zero");
+        Check(SnapshotPatience > TimeSpan.Zero, nameof(SnapshotPatience), "must be positive");
         TimeSpan chunkTime = TimeSpan.FromSeconds((double)SnapshotChunkBytes / SnapshotBytesPerSecond);
         Check(
             chunkTime * SnapshotsMax <= SnapshotPatience / 2,
             nameof(SnapshotBytesPerSecond),
-            "a chunk of each snapshot has to pass in half of SnapshotPatience, or our own limit looks like a stall"
+            "must allow one chunk of each concurrent snapshot within half of SnapshotPatience, or the rate limit "
+                + "would be mistaken for a stalled transfer"
         );
     }
 
@@ -215,7 +226,7 @@ public sealed record EndpointOptions
     {
         if (!holds)
         {
-            throw new ArgumentException($"{name}: {rule}.", name);
+            throw new ArgumentException($"{name} {rule}.", name);
         }
     }
 }

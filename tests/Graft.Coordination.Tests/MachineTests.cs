@@ -54,7 +54,7 @@ public sealed class MachineTests
 
     [Fact]
     public async Task A_node_stops_at_a_command_of_a_newer_program() =>
-        await Assert.ThrowsAsync<UnknownBlockException>(async () =>
+        await Assert.ThrowsAsync<UnknownCoordinationCommandException>(async () =>
             await ApplyAsync(CoordinationGroup.NewMachine(), new byte[] { 99 }, 1, Noon)
         );
 

@@ -85,7 +85,8 @@ internal sealed record CoreArguments
             )
             {
                 error =
-                    $"{option} must be comma-separated numbers from 1 to {max}, but was {Shown(value)}. Example: {option} 3,5";
+                    $"{option} must be comma-separated numbers from 1 to {max}, but was {Shown(value)}. "
+                    + $"Example: {option} 3,5";
             }
         }
 

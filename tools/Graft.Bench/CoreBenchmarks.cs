@@ -115,5 +115,6 @@ internal static class CoreBenchmarks
     }
 
     private static string Machine() =>
-        $"{Environment.ProcessorCount} processors, {RuntimeInformation.OSArchitecture}, {RuntimeInformation.FrameworkDescription}";
+        $"{Environment.ProcessorCount} processors, {RuntimeInformation.OSArchitecture}, "
+        + $"{RuntimeInformation.FrameworkDescription}";
 }

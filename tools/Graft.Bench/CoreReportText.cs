@@ -34,7 +34,8 @@ internal static class CoreReportText
         {
             Line(
                 text,
-                $"  {row.Mode, -9}  {row.Nodes, 5}  {row.Batch, 5}  {row.PerSecond, 11:N0}  {row.Nanoseconds, 7:N1}  {row.Bytes, 6:0.##}{(hasRival ? RivalCells(row.Rival) : "")}"
+                $"  {row.Mode, -9}  {row.Nodes, 5}  {row.Batch, 5}  {row.PerSecond, 11:N0}  {row.Nanoseconds, 7:N1} "
+                    + $" {row.Bytes, 6:0.##}{(hasRival ? RivalCells(row.Rival) : "")}"
             );
         }
 
@@ -72,7 +73,8 @@ internal static class CoreReportText
         {
             Line(
                 text,
-                $"  {row.Followers, 9}  {row.LeaderNanoseconds, 9:N0}  {row.LeaderBytes, 8:0.##}  {row.FullNanoseconds, 7:N0}  {row.FullBytes, 6:0.##}"
+                $"  {row.Followers, 9}  {row.LeaderNanoseconds, 9:N0}  {row.LeaderBytes, 8:0.##}  "
+                    + $"{row.FullNanoseconds, 7:N0}  {row.FullBytes, 6:0.##}"
             );
         }
     }

@@ -36,7 +36,11 @@ internal sealed class EtcdRival
         string? script = RivalScript.Find(Script);
         if (script is null)
         {
-            return new EtcdRival(null, $"etcd raft, not measured: {Script} was not found in {AppContext.BaseDirectory} or its parent directories.");
+            return new EtcdRival(
+                null,
+                $"etcd raft, not measured: {Script} was not found in {AppContext.BaseDirectory} or its "
+                    + "parent directories."
+            );
         }
 
         (int status, string output, string errors) = RivalScript.Execute(script, ["--version"]);
@@ -69,7 +73,8 @@ internal sealed class EtcdRival
         }
 
         throw new BenchmarkFailedException(
-            $"{Script} must print proposals per second and bytes per proposal, but exited with status {status} and printed '{output.Trim()}'. {errors.Trim()}"
+            $"{Script} must print proposals per second and bytes per proposal, but exited with status {status} and "
+                + $"printed '{output.Trim()}'. {errors.Trim()}"
         );
     }
 

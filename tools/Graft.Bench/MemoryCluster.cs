@@ -122,7 +122,8 @@ internal sealed class MemoryCluster
             if (core.CommitIndex != last || core.DurableIndex != last || core.Log.Last != Leader.Log.Last)
             {
                 throw new BenchmarkFailedException(
-                    $"Expected {core.Id} to have stored and committed all entries up to {last}, but its last entry is {core.Log.Last}, "
+                    $"Expected {core.Id} to have stored and committed all entries up to {last}, but its last entry "
+                        + $"is {core.Log.Last}, "
                         + $"its durable index is {core.DurableIndex} and its commit index is {core.CommitIndex}."
                 );
             }

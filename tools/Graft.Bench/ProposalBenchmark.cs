@@ -64,7 +64,8 @@ internal sealed class ProposalBenchmark
             if (_cluster.Committed != last)
             {
                 throw new BenchmarkFailedException(
-                    $"Expected the entries up to {last} to commit within one turn, but the commit index is {_cluster.Committed}."
+                    $"Expected the entries up to {last} to commit within one turn, but the commit index is "
+                        + $"{_cluster.Committed}."
                 );
             }
         }

@@ -27,7 +27,9 @@ internal static class RivalScript
     internal static (string Script, string Version) Require(string script)
     {
         string path = Find(script)
-            ?? throw new BenchmarkFailedException($"{script} was not found in {AppContext.BaseDirectory} or its parent directories.");
+            ?? throw new BenchmarkFailedException(
+                $"{script} was not found in {AppContext.BaseDirectory} or its parent directories."
+            );
         (int status, string output, string errors) = Execute(path, ["--version"]);
         return status == 0 ? (path, output.Trim()) : throw new BenchmarkFailedException(errors.Trim());
     }
@@ -40,8 +42,7 @@ internal static class RivalScript
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        using Process process = Process.Start(start)
-            ?? throw new BenchmarkFailedException($"Failed to start {file}.");
+        using Process process = Process.Start(start) ?? throw new BenchmarkFailedException($"Failed to start {file}.");
         string output = process.StandardOutput.ReadToEnd();
         string errors = process.StandardError.ReadToEnd();
         process.WaitForExit();

@@ -65,7 +65,8 @@ internal static class SmokeCheck
         {
             failures.Add(
                 FormattableString.Invariant(
-                    $"Expected a follower to allocate nothing per entry, but it allocated {follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"
+                    $"Expected a follower to allocate nothing per entry, but it allocated "
+                        + $"{follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"
                 )
             );
         }
@@ -87,7 +88,8 @@ internal static class SmokeCheck
         {
             failures.Add(
                 FormattableString.Invariant(
-                    $"Expected the log index to use at most 6.7 bytes per entry, but it used {memory.BytesPerEntry:0.00}."
+                    $"Expected the log index to use at most 6.7 bytes per entry, but it used "
+                        + $"{memory.BytesPerEntry:0.00}."
                 )
             );
         }

@@ -12,10 +12,7 @@ internal sealed record DataReport(int Rounds, double Seconds, IReadOnlyList<Data
     internal string ToText()
     {
         var text = new StringBuilder();
-        text.AppendLine(
-            CultureInfo.InvariantCulture,
-            $"median of {Rounds} interleaved rounds of {Seconds:0.0} s each"
-        );
+        text.AppendLine(CultureInfo.InvariantCulture, $"median of {Rounds} interleaved rounds of {Seconds:0.0} s each");
         text.AppendLine();
         text.AppendLine("workload                clients  database          ops/s     p50 ms     p99 ms");
         string last = "";

@@ -1,6 +1,8 @@
 using Graft.Storage;
 
-// A writer for the "real-faults" tests, which run it where system calls fail: under strace, on a full file system, or on a device that loses writes. Each output line represents what a node would report to its clients, so "acknowledged" is printed only after a successful fsync.
+// A writer for the "real-faults" tests, which run it where system calls fail: under strace, on a full file system, or
+// on a device that loses writes. Each output line represents what a node would report to its clients, so "acknowledged"
+// is printed only after a successful fsync.
 //
 //   append DIRECTORY COUNT SIZE   appends COUNT records of SIZE bytes, the odd ones from two buffers, and syncs each;
 //                                 after a failure, retries the sync and a write once

@@ -82,9 +82,7 @@ internal sealed class NodeChild : IAsyncDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
-        var child = new NodeChild(
-            Process.Start(start) ?? throw new IOException("Failed to start the node process.")
-        );
+        var child = new NodeChild(Process.Start(start) ?? throw new IOException("Failed to start the node process."));
         try
         {
             await child.AwaitReadyAsync(cancellation);

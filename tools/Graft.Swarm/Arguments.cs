@@ -171,7 +171,8 @@ internal sealed class Arguments
                     break;
                 case ['-', 'p', ':', ..]:
                     problem =
-                        $"'{word}' is passed to the build, so it must be the first argument: ./swarm {word} --layer core ...";
+                        $"'{word}' is passed to the build, so it must be the first argument: "
+                        + $"./swarm {word} --layer core ...";
                     break;
                 default:
                     problem = $"Unknown argument '{word}'. The options are listed below.";
@@ -196,13 +197,13 @@ internal sealed class Arguments
 
         if ((IsShrinking || Faults is not null) && layer != "node")
         {
-            return $"--shrink and --faults require --layer node, but {(layer is null ? "no layer" : $"the layer '{layer}'")} was given.";
+            return "--shrink and --faults require --layer node, but "
+                + $"{(layer is null ? "no layer" : $"the layer '{layer}'")} was given.";
         }
 
         return layer switch
         {
-            null =>
-                "--layer is required. Choose core, log, node, sqlite, program or input.",
+            null => "--layer is required. Choose core, log, node, sqlite, program or input.",
             not ("core" or "log" or "node" or "sqlite" or "program" or "input") =>
                 $"--layer must be core, log, node, sqlite, program or input, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
@@ -227,7 +228,8 @@ internal sealed class Arguments
 
         problem =
             numbers.Count == 0
-                ? $"{word} must be a comma-separated list of fault numbers, as printed by --shrink, but was {(value is null ? "missing" : $"'{value}'")}."
+                ? $"{word} must be a comma-separated list of fault numbers, as printed by --shrink, but was "
+                    + $"{(value is null ? "missing" : $"'{value}'")}."
                 : problem;
         return numbers;
     }

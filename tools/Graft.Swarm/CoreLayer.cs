@@ -34,7 +34,8 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
         ReplayCommand("core", PlantedBug.Property, seed, simulatedSeconds);
 
     internal static string ReplayCommand(string layer, string property, ulong seed, int seconds) =>
-        $"./swarm {property}--layer {layer} --seeds 1 --from {seed}{(seconds == 30 ? "" : $" --seconds {seconds}")} --trace";
+        $"./swarm {property}--layer {layer} --seeds 1 --from "
+        + $"{seed}{(seconds == 30 ? "" : $" --seconds {seconds}")} --trace";
 
     internal static string Format(TimeSpan simulated) =>
         string.Create(
@@ -48,7 +49,8 @@ internal sealed class CoreLayer(int simulatedSeconds) : SeedLayer
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_acknowledged} writes acknowledged, {_readsServed} reads served; {seconds:0.0} s, {EventsPerProcessorSecond / 1000:0} thousand events per CPU second"
+                $"{_acknowledged} writes acknowledged, {_readsServed} reads served; "
+                    + $"{seconds:0.0} s, {EventsPerProcessorSecond / 1000:0} thousand events per CPU second"
             )
         );
     }

@@ -42,7 +42,8 @@ internal sealed class FaultShrinker(Arguments arguments)
         var lines = new List<string>();
         NodeSeedReport last = Simulate(kept, lines.Add);
         Console.WriteLine(
-            $"seed {arguments.From} still fails with {kept.Count} of {before} faults (shrunk in {_runs} runs): {last.Failure}"
+            $"seed {arguments.From} still fails with {kept.Count} of {before} faults (shrunk in {_runs} runs): "
+                + $"{last.Failure}"
         );
         lines
             .Where(static line => line.Contains(" fault ", StringComparison.Ordinal))
@@ -50,7 +51,8 @@ internal sealed class FaultShrinker(Arguments arguments)
             .ForEach(Console.WriteLine);
         string faults = kept.Count == 0 ? "0" : string.Join(',', kept);
         Console.WriteLine(
-            $"  replay: ./swarm {PlantedBug.Property}--layer node --seeds 1 --from {arguments.From} --seconds {arguments.Seconds} --faults {faults} --trace"
+            $"  replay: ./swarm {PlantedBug.Property}--layer node --seeds 1 --from {arguments.From} --seconds "
+                + $"{arguments.Seconds} --faults {faults} --trace"
         );
         return 1;
     }

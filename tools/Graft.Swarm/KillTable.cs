@@ -33,7 +33,8 @@ internal sealed partial class KillTable
         if (root is null)
         {
             Console.Error.WriteLine(
-                $"--kill-table must build from source, but {AppContext.BaseDirectory} isn't inside a source tree (no parent directory contains Graft.slnx). Run ./swarm from a clone."
+                $"--kill-table must build from source, but {AppContext.BaseDirectory} isn't inside a source tree "
+                    + "(no parent directory contains Graft.slnx). Run ./swarm from a clone."
             );
             return 2;
         }
@@ -47,7 +48,8 @@ internal sealed partial class KillTable
             if (unknown is not null)
             {
                 Console.Error.WriteLine(
-                    $"Unknown planted bug '{unknown}' in --only. This layer's bugs are listed in {string.Join(", ", lists)}."
+                    $"Unknown planted bug '{unknown}' in --only. This layer's bugs are listed in "
+                        + $"{string.Join(", ", lists)}."
                 );
                 return 2;
             }
@@ -93,7 +95,8 @@ internal sealed partial class KillTable
                 {
                     rows[i] = row;
                     Console.Error.WriteLine(
-                        $"{rows.Count(static each => each is not null)}/{bugs.Length} {bugs[i].Name}: {(row.IsFound ? "found" : "not found")}"
+                        $"{rows.Count(static each => each is not null)}/{bugs.Length} {bugs[i].Name}: "
+                            + $"{(row.IsFound ? "found" : "not found")}"
                     );
                     for (; printed < rows.Length && rows[printed] is { } first; printed++)
                     {
@@ -250,7 +253,7 @@ internal sealed partial class KillTable
     internal static string Shorten(string failure)
     {
         string line = failure.Split('\n')[0];
-        const string Broken = "not so: ";
+        const string Broken = "invariant violated: ";
         int values = line.StartsWith(Broken, StringComparison.Ordinal)
             ? line.IndexOf(": ", Broken.Length, StringComparison.Ordinal)
             : -1;

@@ -42,7 +42,8 @@ internal sealed class LogLayer(bool allowsRot) : SeedLayer
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_steps} steps, {_acknowledged} writes acknowledged, {_damages} corruptions injected, {_losses} data losses reported; {seconds:0.0} s"
+                $"{_steps} steps, {_acknowledged} writes acknowledged, {_damages} corruptions injected, {_losses} "
+                    + $"data losses reported; {seconds:0.0} s"
             )
         );
 

@@ -68,9 +68,7 @@ internal sealed class NodeLayer(
         string[] unhit = [.. Enum.GetNames<NodeMark>().Where(mark => !_marks.ContainsKey(mark))];
         if (unhit.Length > 0)
         {
-            Console.WriteLine(
-                Columns.Wrap($"never hit{(seeds < 100 ? " (expected in a short run)" : "")}:", unhit)
-            );
+            Console.WriteLine(Columns.Wrap($"never hit{(seeds < 100 ? " (expected in a short run)" : "")}:", unhit));
         }
 
         Console.WriteLine(

@@ -42,7 +42,8 @@ internal static class PlantedBug
         if (FindUnknown(Lists) is { } unknown)
         {
             Console.Error.WriteLine(
-                $"Unknown planted bug '{unknown}', so this build contains none. The names are in the Planted*.cs files under src."
+                $"Unknown planted bug '{unknown}', so this build contains none. "
+                    + "The names are in the Planted*.cs files under src."
             );
             return false;
         }

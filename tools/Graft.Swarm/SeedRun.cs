@@ -118,7 +118,8 @@ internal sealed class SeedRun
             if (again.Digest != outcome.Digest)
             {
                 Console.WriteLine(
-                    "  The second run of this seed differed from the first, so the simulation isn't deterministic. Fix that first."
+                    "  The second run of this seed differed from the first, so the simulation isn't deterministic. "
+                        + "Fix that first."
                 );
             }
         }
@@ -133,7 +134,9 @@ internal sealed class SeedRun
             Console.Error.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{seconds, 6:0} s  {_done}{(_arguments.Seeds == int.MaxValue ? "" : $"/{_arguments.Seeds}")} seeds  {_done / seconds:0.0} seeds/s  {_layer.Events / seconds / 1000:0} thousand {_layer.EventName}/s  {_failures.Count} failed"
+                    $"{seconds, 6:0} s  {_done}{(_arguments.Seeds == int.MaxValue ? "" : $"/{_arguments.Seeds}")} "
+                        + $"seeds  {_done / seconds:0.0} seeds/s  {_layer.Events / seconds / 1000:0} thousand "
+                        + $"{_layer.EventName}/s  {_failures.Count} failed"
                 )
             );
         }

@@ -4,7 +4,11 @@ namespace Graft.Archive;
 /// <param name="Plan">The plan, or null if the restore is impossible.</param>
 /// <param name="Obstacle">The reason why the restore is impossible.</param>
 /// <param name="Missing">For <see cref="RestoreObstacle.Missing"/>, the missing range.</param>
-internal sealed record RestorePlanResult(RestorePlan? Plan, RestoreObstacle Obstacle, MissingRestorePoints? Missing = null);
+internal sealed record RestorePlanResult(
+    RestorePlan? Plan,
+    RestoreObstacle Obstacle,
+    MissingRestorePoints? Missing = null
+);
 
 /// <summary>The reason a restore point is unavailable.</summary>
 internal enum RestoreObstacle

@@ -84,7 +84,11 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                 // The time is before the first write. Report that rather than restoring an empty database.
                 if (restorePoint.Time is not null && Time == DateTimeOffset.UnixEpoch)
                 {
-                    throw new RestorePointUnavailableException(_listed, new(Plan: null, RestoreObstacle.TooOld), _cause);
+                    throw new RestorePointUnavailableException(
+                        _listed,
+                        new(Plan: null, RestoreObstacle.TooOld),
+                        _cause
+                    );
                 }
 
                 return;

@@ -138,7 +138,8 @@ internal sealed class GroupSender
         {
             await sent;
         }
-        catch (Exception failed) when (failed is ArchiveException or ArchiveConflictException or OperationCanceledException)
+        catch (Exception failed)
+            when (failed is ArchiveException or ArchiveConflictException or OperationCanceledException)
         {
             // The entries will be uploaded again.
         }

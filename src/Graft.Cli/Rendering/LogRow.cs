@@ -69,7 +69,8 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
         string time = Time?.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture) ?? "-";
         return isJson
             ? Line(isJson)
-            : $"index  {Words.Number(Index)}\nterm   {Term}\nkind   {Kind}\ntime   {time}\nbytes  {Words.Number(Bytes)}\n\n{TextTable.Clean(Text).Replace("\\n", "\n", StringComparison.Ordinal)}\n";
+            : $"index  {Words.Number(Index)}\nterm   {Term}\nkind   {Kind}\ntime   {time}\nbytes  "
+                + $"{Words.Number(Bytes)}\n\n{TextTable.Clean(Text).Replace("\\n", "\n", StringComparison.Ordinal)}\n";
     }
 
     internal void WriteJson(Utf8JsonWriter json)

@@ -79,7 +79,8 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
     }
 
     /// <summary>Prints a complete result as CSV for a spreadsheet.</summary>
-    internal Task WriteSheetAsync(string csv) => WriteAsync($"{(_sheets.Add(Writer) ? CsvText.SheetByteOrderMark : "")}{csv}");
+    internal Task WriteSheetAsync(string csv) =>
+        WriteAsync($"{(_sheets.Add(Writer) ? CsvText.SheetByteOrderMark : "")}{csv}");
 
     private async Task WriteAsync(TextWriter writer, string text)
     {

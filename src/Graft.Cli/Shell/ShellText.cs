@@ -24,7 +24,8 @@ internal static class ShellText
             ShellMode.Insert => string.Concat(
                 Each(rows)
                     .Select(row =>
-                        $"INSERT INTO {Table(rows)} VALUES({string.Join(',', row.Select(value => value.ToString()))});\n"
+                        $"INSERT INTO {Table(rows)} "
+                        + $"VALUES({string.Join(',', row.Select(value => value.ToString()))});\n"
                     )
             ),
             ShellMode.Box => Grid(rows, settings, isMarkdown: false),
@@ -40,7 +41,8 @@ internal static class ShellText
         return string.Concat(
             steps.Select(
                 (step, at) =>
-                    $"{margin}{(at < steps.Length - 1 ? "|" : "`")}-- {step[3].Text}\n{Steps(all, step[0].Integer, $"{margin}{(at < steps.Length - 1 ? "|" : " ")}   ")}"
+                    $"{margin}{(at < steps.Length - 1 ? "|" : "`")}-- {step[3].Text}\n"
+                    + $"{Steps(all, step[0].Integer, $"{margin}{(at < steps.Length - 1 ? "|" : " ")}   ")}"
             )
         );
     }

@@ -1,7 +1,8 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// A growable array that is repeatedly filled, read once and cleared. Clearing keeps the capacity, so steady-state use allocates nothing.
+/// A growable array that is repeatedly filled, read once and cleared. Clearing keeps the capacity, so steady-state use
+/// allocates nothing.
 /// </summary>
 internal sealed class Batch<T>
 {

@@ -15,7 +15,8 @@ public enum Leaderlessness : byte
     NoMembership,
 
     /// <summary>
-    /// The node has not heard from a leader recently, and cannot become leader because it is a learner, a witness or no longer a member.
+    /// The node has not heard from a leader recently, and cannot become leader because it is a learner, a witness or no
+    /// longer a member.
     /// </summary>
     CannotLead,
 
@@ -24,7 +25,10 @@ public enum Leaderlessness : byte
     /// </summary>
     Repairing,
 
-    /// <summary>A disk write has been outstanding for at least an election timeout, or the disk has no space for committed entries.</summary>
+    /// <summary>
+    /// A disk write has been outstanding for at least an election timeout, or the disk has no space for committed
+    /// entries.
+    /// </summary>
     DiskStalled,
 
     /// <summary>
@@ -49,7 +53,8 @@ public enum Leaderlessness : byte
     Removed,
 
     /// <summary>
-    /// The node was recovered from quorum loss and must write a snapshot before becoming leader (<see cref="RaftCore.AwaitsGap"/>).
+    /// The node was recovered from quorum loss and must write a snapshot before becoming leader
+    /// (<see cref="RaftCore.AwaitsGap"/>).
     /// </summary>
     AwaitingGap,
 }

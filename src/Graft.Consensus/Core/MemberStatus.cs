@@ -10,12 +10,18 @@ namespace Graft.Consensus;
 /// <param name="InFlightBytes">The size of those appends, in bytes.</param>
 /// <param name="SilentFor">The time since the member's last reply.</param>
 /// <param name="IsSilent">Whether the member has not replied for more than two heartbeat intervals.</param>
-/// <param name="Incarnation">The member's current incarnation; unknown if the member has not replied in this term.</param>
+/// <param name="Incarnation">
+/// The member's current incarnation; unknown if the member has not replied in this term.
+/// </param>
 /// <param name="SnapshotOffered">In the snapshot state, the last entry of the offered snapshot.</param>
 /// <param name="SnapshotBytes">The number of snapshot bytes that the member has received.</param>
 /// <param name="SnapshotTotal">The size of the snapshot, in bytes.</param>
-/// <param name="IsCaughtUp">Whether the member is a voter, or a learner that has caught up with the log in this term.</param>
-/// <param name="IsTooSlow">Whether the member is a learner that failed to catch up within <see cref="CatchUp.RoundsMax"/> rounds.</param>
+/// <param name="IsCaughtUp">
+/// Whether the member is a voter, or a learner that has caught up with the log in this term.
+/// </param>
+/// <param name="IsTooSlow">
+/// Whether the member is a learner that failed to catch up within <see cref="CatchUp.RoundsMax"/> rounds.
+/// </param>
 public sealed record MemberStatus(
     Member Member,
     ProgressState State,

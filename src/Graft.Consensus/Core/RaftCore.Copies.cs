@@ -5,7 +5,8 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The leader that we last heard from, at <see cref="_leaderHeardAt"/>. Null if that node has since replied to one of our campaigns, or we have since been leader.
+    /// The leader that we last heard from, at <see cref="_leaderHeardAt"/>. Null if that node has since replied to one
+    /// of our campaigns, or we have since been leader.
     /// </summary>
     private NodeId? _leaderHeard;
 
@@ -22,7 +23,8 @@ public sealed partial class RaftCore
                 return null;
             }
 
-            // This leader doesn't know which entries the members store until it has committed an entry in the current configuration.
+            // This leader doesn't know which entries the members store until it has committed an entry in the current
+            // configuration.
             bool isSettled = _commit >= LogIndex.Max(leader.FirstIndex, _memberships.LatestIndex);
             LogIndex end = LogIndex.Max(leader.SentWithFewCopies, isSettled ? _commit : LogIndex.Zero);
             (DataReplicaSet incoming, DataReplicaSet outgoing) = leader.Tracker.Copies;
@@ -70,7 +72,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // We campaigned because the previous leader went silent. Unless that node has replied since, it has already been unavailable for an election timeout, so a witness may stand in without a second wait.
+    // We campaigned because the previous leader went silent. Unless that node has replied since, it has already been
+    // unavailable for an election timeout, so a witness may stand in without a second wait.
     private void RememberSilence(LeaderState leader)
     {
         foreach (Progress member in leader.Tracker.All)

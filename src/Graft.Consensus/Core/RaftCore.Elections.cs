@@ -9,13 +9,18 @@ public sealed partial class RaftCore
     private CampaignReport? _lastCampaign;
 
     /// <summary>
-    /// Starts a campaign now instead of at the election timeout. Every campaign begins with a pre-vote, including this one.
+    /// Starts a campaign now instead of at the election timeout. Every campaign begins with a pre-vote, including this
+    /// one.
     /// </summary>
     /// <returns>
     /// False, with no effect, if this node is the leader, is already campaigning or may not campaign.
     /// </returns>
     /// <remarks>
-    /// A node does not campaign within an election timeout of hearing from a leader: that leader's lease relies on the node's replies, and a self-vote would violate the lease like any other vote. To replace a live leader, transfer leadership. A node also waits an election timeout after every start, even without hearing from a leader, because replies sent before the restart are not remembered. This includes a newly bootstrapped node, whose term is already 1 and which is indistinguishable from a restarted one.
+    /// A node does not campaign within an election timeout of hearing from a leader: that leader's lease relies on the
+    /// node's replies, and a self-vote would violate the lease like any other vote. To replace a live leader, transfer
+    /// leadership. A node also waits an election timeout after every start, even without hearing from a leader, because
+    /// replies sent before the restart are not remembered. This includes a newly bootstrapped node, whose term is
+    /// already 1 and which is indistinguishable from a restarted one.
     /// </remarks>
     public bool Campaign(Instant now)
     {
@@ -25,7 +30,8 @@ public sealed partial class RaftCore
             return false;
         }
 
-        // Dropping the entries that a full disk rejected also drops any configuration among them, which may change whether this node can campaign.
+        // Dropping the entries that a full disk rejected also drops any configuration among them, which may change
+        // whether this node can campaign.
         DropRefused();
         if (!MayCampaign)
         {
@@ -37,10 +43,13 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether this node may campaign. The node must be a voter that stores payloads, either in the effective configuration or, while that configuration is uncommitted, in the last committed one.
+    /// Whether this node may campaign. The node must be a voter that stores payloads, either in the effective
+    /// configuration or, while that configuration is uncommitted, in the last committed one.
     /// </summary>
     /// <remarks>
-    /// The second case matters when a leader crashes while being removed or demoted: its log may be the only one that can win, although the newest configuration no longer counts the node (thesis §4.2.2). The commit index may be stale after the crash, but a configuration is never appended before the previous one is committed.
+    /// The second case matters when a leader crashes while being removed or demoted: its log may be the only one that
+    /// can win, although the newest configuration no longer counts the node (thesis §4.2.2). The commit index may be
+    /// stale after the crash, but a configuration is never appended before the previous one is committed.
     /// </remarks>
     private bool MayCampaign =>
         _repair is null
@@ -57,7 +66,8 @@ public sealed partial class RaftCore
         _logKind != LogKind.HeadersOnly && membership.Find(_self) is { IsVoter: true, IsWitness: false };
 
     /// <summary>
-    /// Leader stickiness: whether we heard from a leader, or restarted, within the last election timeout. We don't vote for another node during that time.
+    /// Leader stickiness: whether we heard from a leader, or restarted, within the last election timeout. We don't vote
+    /// for another node during that time.
     /// </summary>
     private bool IsSticky =>
         _leader is not null || (_now < _leaderHeardAt + _options.ElectionTimeout && !Planted.NoStickiness);
@@ -157,8 +167,8 @@ public sealed partial class RaftCore
         Send(
             Draft(MessageKind.PreVoteReply, m) with
             {
-                // A grant carries the requested term. A rejection carries ours, which is how a candidate with an older term
-                // catches up.
+                // A grant carries the requested term. A rejection carries ours, which is how a candidate with an older
+                // term catches up.
                 Term = reason == MessageReason.None ? m.Term : _term,
                 Flags = reason == MessageReason.None ? MessageFlags.Granted : MessageFlags.None,
                 Reason = reason,
@@ -186,7 +196,10 @@ public sealed partial class RaftCore
             BecomeFollower(m.Term, leader: null);
         }
 
-        // Ignore our own role: we may already be a voter and not know yet (thesis §4.1). Only term, vote, stickiness and log count. Stickiness applies in any term, because a rejection may have raised our term above the leader's since the last contact, and a restart forgets which leader we promised to support. A vote cast before that promise is granted again.
+        // Ignore our own role: we may already be a voter and not know yet (thesis §4.1). Only term, vote, stickiness
+        // and log count. Stickiness applies in any term, because a rejection may have raised our term above the
+        // leader's since the last contact, and a restart forgets which leader we promised to support. A vote cast
+        // before that promise is granted again.
         MessageReason reason =
             m.Term < _term ? MessageReason.TermBehind
             : isHeldOff && (m.Term > _term || _votedFor != m.From) ? MessageReason.LeaderAlive
@@ -220,7 +233,8 @@ public sealed partial class RaftCore
         return StepOutcome.Accepted;
     }
 
-    // One vote per term. The same candidate gets the vote again, because our first reply may have been lost (thesis §3.4).
+    // One vote per term. The same candidate gets the vote again, because our first reply may have been lost (thesis
+    // §3.4).
     private bool IsVoteFree(NodeId candidate) =>
         _votedFor == candidate
         || (_votedFor is null && _leader is null && _follower?.Leader is null)
@@ -266,7 +280,9 @@ public sealed partial class RaftCore
 
     private StepOutcome HandleRequestVoteReply(in Message m)
     {
-        // Count a reply only for the campaign that requested it, or one term could have two leaders. Stop counting when the campaign times out: a voter that has since lost its log has forgotten the vote, and waits only that long before participating again.
+        // Count a reply only for the campaign that requested it, or one term could have two leaders. Stop counting when
+        // the campaign times out: a voter that has since lost its log has forgotten the vote, and waits only that long
+        // before participating again.
         if (_candidate is not { IsPreVote: false } candidate || m.Sequence != candidate.Campaign || _now >= _electionAt)
         {
             return StepOutcome.Stale;
@@ -300,7 +316,8 @@ public sealed partial class RaftCore
         }
         else if (outcome == QuorumOutcome.Lost)
         {
-            // Step down after a lost election, as etcd's library does (not in the thesis). The next campaign starts with a pre-vote, because a candidate that kept raising its term would depose the winner.
+            // Step down after a lost election, as etcd's library does (not in the thesis). The next campaign starts
+            // with a pre-vote, because a candidate that kept raising its term would depose the winner.
             BecomeFollower(_term, leader: null);
         }
     }
@@ -324,7 +341,9 @@ public sealed partial class RaftCore
             ConcludeHandover(winner);
         }
 
-        // A term has one leader, so entries verified against that leader stay verified for the whole term. The leader won't resend entries that we acknowledged, so if we forgot the verified index we would never learn that the last entry is committed.
+        // A term has one leader, so entries verified against that leader stay verified for the whole term. The leader
+        // won't resend entries that we acknowledged, so if we forgot the verified index we would never learn that the
+        // last entry is committed.
         LogIndex verified = _verified.Term == _term ? LogIndex.Max(_commit, _verified.Index) : _commit;
         _follower = new FollowerState(leader, Incarnation.Unknown, verified);
         if (!wasFollower)
@@ -383,7 +402,8 @@ public sealed partial class RaftCore
         _isResting = false;
     }
 
-    // The only place where the term changes. Terms only increase. The vote is cleared here and nowhere else: stepping down within a term keeps the vote.
+    // The only place where the term changes. Terms only increase. The vote is cleared here and nowhere else: stepping
+    // down within a term keeps the vote.
     private void RaiseTerm(Term term)
     {
         Invariant.Check(term > _term, term, _term);

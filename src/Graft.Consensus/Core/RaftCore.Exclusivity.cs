@@ -4,10 +4,13 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The time until which no other node can become leader, even if this node receives no further messages. In the past if this node is not the leader or has no such guarantee.
+    /// The time until which no other node can become leader, even if this node receives no further messages. In the
+    /// past if this node is not the leader or has no such guarantee.
     /// </summary>
     /// <remarks>
-    /// After hearing from the leader, a voter rejects other candidates for one election timeout (thesis §4.2.3). That period is measured from when the leader sent the message, because the reply may have been delayed. No read relies on this time: leases are stricter, and don't survive a pause or a quiescent period.
+    /// After hearing from the leader, a voter rejects other candidates for one election timeout (thesis §4.2.3). That
+    /// period is measured from when the leader sent the message, because the reply may have been delayed. No read
+    /// relies on this time: leases are stricter, and don't survive a pause or a quiescent period.
     /// </remarks>
     internal Instant OnlyLeaderUntil
     {
@@ -28,15 +31,18 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether this leader has sent a TimeoutNow that can still get the transfer target elected. Voters grant that target their vote despite leader stickiness (thesis §3.10).
+    /// Whether this leader has sent a TimeoutNow that can still get the transfer target elected. Voters grant that
+    /// target their vote despite leader stickiness (thesis §3.10).
     /// </summary>
     /// <remarks>
-    /// The target campaigns only if its log ends at the index in the TimeoutNow. Such a log cannot win once a later entry is committed.
+    /// The target campaigns only if its log ends at the index in the TimeoutNow. Such a log cannot win once a later
+    /// entry is committed.
     /// </remarks>
     internal bool MayBeDeposedByTransfer => _leader is { TimeoutNowSentAt: { } last } && _commit <= last;
 
     /// <summary>
-    /// After a failed leadership transfer, appends a no-op whose commit makes any delayed TimeoutNow harmless. Otherwise an idle leader would not regain <see cref="OnlyLeaderUntil"/> for the rest of the term.
+    /// After a failed leadership transfer, appends a no-op whose commit makes any delayed TimeoutNow harmless.
+    /// Otherwise an idle leader would not regain <see cref="OnlyLeaderUntil"/> for the rest of the term.
     /// </summary>
     internal void FenceFailedTransfer(Instant now)
     {
@@ -51,7 +57,9 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Records the election timeout that a member announced, or null if unknown. Has an effect only on the leader.</summary>
+    /// <summary>
+    /// Records the election timeout that a member announced, or null if unknown. Has an effect only on the leader.
+    /// </summary>
     internal void SetElectionTimeoutOf(NodeId member, TimeSpan? timeout)
     {
         if (_leader?.Tracker.Find(member) is { } progress)
@@ -60,7 +68,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // Such a voter prevents quiescence: the host checks liveness at an interval based on this node's timeout, which is too slow for that voter.
+    // Such a voter prevents quiescence: the host checks liveness at an interval based on this node's timeout, which is
+    // too slow for that voter.
     private static bool HasVoterWithShorterTimeout(LeaderState leader)
     {
         foreach (Progress progress in leader.Tracker.All)

@@ -30,7 +30,8 @@ public sealed partial class RaftCore
         EntryId previous = m.Previous;
         if (previous.Index < _commit)
         {
-            // Every leader has all committed entries, so the logs match up to our commit index, even where our log is compacted. A lookup would treat a compacted index as a conflict and truncate the later entries.
+            // Every leader has all committed entries, so the logs match up to our commit index, even where our log is
+            // compacted. A lookup would treat a compacted index as a conflict and truncate the later entries.
             LogIndex shared = LogIndex.Min(_commit, m.Last);
             if (shared > previous.Index && shared >= _log.Base.Index && _log.TermAt(shared) != m.EntriesTerm)
             {
@@ -138,7 +139,8 @@ public sealed partial class RaftCore
 
     private void RefuseAppend(in Message m, EntryId previous)
     {
-        // The hint is the last entry at which the logs may still match: at or below the rejected index, and of no later term. This lets the leader skip a whole term per reply.
+        // The hint is the last entry at which the logs may still match: at or below the rejected index, and of no later
+        // term. This lets the leader skip a whole term per reply.
         EntryId hint = _log.LastAtOrBelow(previous.Index, previous.Term);
         Send(
             Draft(MessageKind.AppendEntriesReply, m) with
@@ -221,7 +223,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Marks an entry as committed because a persistent state machine applied it before a restart. The stored commit index may be lower than that entry's index. Does nothing if the log does not contain the entry.
+    /// Marks an entry as committed because a persistent state machine applied it before a restart. The stored commit
+    /// index may be lower than that entry's index. Does nothing if the log does not contain the entry.
     /// </summary>
     public void AppliedBefore(EntryId entry, Instant now)
     {

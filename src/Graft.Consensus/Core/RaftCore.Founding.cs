@@ -4,10 +4,13 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// Bootstraps the group by appending the initial configuration to an empty log, as <see cref="RestoredState.Founding"/> does for an empty disk. The entry is persisted like any other, and dependent messages wait until it is durable.
+    /// Bootstraps the group by appending the initial configuration to an empty log, as
+    /// <see cref="RestoredState.Founding"/> does for an empty disk. The entry is persisted like any other, and
+    /// dependent messages wait until it is durable.
     /// </summary>
     /// <param name="membership">
-    /// The initial configuration. Must be identical on every member and in every call, so use an agreed source such as another group's log.
+    /// The initial configuration. Must be identical on every member and in every call, so use an agreed source such as
+    /// another group's log.
     /// </param>
     /// <param name="now">The current time.</param>
     /// <returns>
@@ -20,7 +23,11 @@ public sealed partial class RaftCore
         ArgumentNullException.ThrowIfNull(membership);
         if (membership.IncomingVoters.Length == 0 || membership.IsJoint)
         {
-            throw new ArgumentException($"Cannot bootstrap a group with these members: {membership}. The initial configuration must have at least one voter and must not be joint.", nameof(membership));
+            throw new ArgumentException(
+                $"Cannot bootstrap a group with these members: {membership}. "
+                    + "The initial configuration must have at least one voter and must not be joint.",
+                nameof(membership)
+            );
         }
 
         Observe(now);

@@ -1,6 +1,7 @@
 namespace Graft.Consensus;
 
-// After recovery from quorum loss, the log skips a range of indexes (the gap), because the lost indexes must not be reused (docs/internals/recovery.md, "The gap").
+// After recovery from quorum loss, the log skips a range of indexes (the gap), because the lost indexes must not be
+// reused (docs/internals/recovery.md, "The gap").
 public sealed partial class RaftCore
 {
     private bool _awaitsGap;
@@ -13,7 +14,8 @@ public sealed partial class RaftCore
 
     /// <summary>Suspends campaigning until the host has inserted a gap after the end of the log.</summary>
     /// <remarks>
-    /// Call only on a node that a recovery made the sole voter, and before that node first becomes leader. No other node can then overwrite the log.
+    /// Call only on a node that a recovery made the sole voter, and before that node first becomes leader. No other
+    /// node can then overwrite the log.
     /// </remarks>
     /// <param name="kept">The last entry from before the recovery. The log is committed up to this index.</param>
     /// <param name="now">The current time.</param>

@@ -141,7 +141,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // The leader's own contact time for the quorum check. Unless it is the only voter, the leader counts toward the quorum only while its disk writes complete.
+    // The leader's own contact time for the quorum check. Unless it is the only voter, the leader counts toward the
+    // quorum only while its disk writes complete.
     private Instant OwnContact =>
         _memberships.Latest.Quorum.Incoming.Voters == 1 ? _now : Instant.Earlier(_now, DiskPendingSince);
 

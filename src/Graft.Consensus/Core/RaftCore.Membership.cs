@@ -120,7 +120,9 @@ public sealed partial class RaftCore
     /// leader undoes this.
     /// </summary>
     /// <remarks>
-    /// A removed node never receives the configuration that excludes it, and so would request votes forever. The other nodes reject those requests (thesis §4.2.3), but each request costs them a message. A retired node still replies to vote requests.
+    /// A removed node never receives the configuration that excludes it, and so would request votes forever. The other
+    /// nodes reject those requests (thesis §4.2.3), but each request costs them a message. A retired node still replies
+    /// to vote requests.
     /// </remarks>
     public void Retire(Instant now)
     {
@@ -137,7 +139,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // Whether the member has caught up in this term and incarnation and is still responsive, so that a quorum with this member can commit.
+    // Whether the member has caught up in this term and incarnation and is still responsive, so that a quorum with this
+    // member can commit.
     private bool IsCaughtUp(Progress? progress) =>
         progress is { State: ProgressState.Replicate, CatchUp.IsDone: true }
         && _now - progress.LastContact < _options.ElectionTimeout;
@@ -163,7 +166,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // Leave the joint configuration as soon as both halves have committed it, but no earlier: until then only the old voters prevent a second leader.
+    // Leave the joint configuration as soon as both halves have committed it, but no earlier: until then only the old
+    // voters prevent a second leader.
     private void OnMembershipMayBeCommitted(LeaderState leader)
     {
         if (leader.OpenMembership is not { } open || (open > _commit && !Planted.JointLeftBeforeCommit))

@@ -1,6 +1,7 @@
 namespace Graft.Consensus;
 
-// Issues persist requests, and holds back the messages that depend on them (thesis §3.8, §10.2.1; docs/internals/protocol.md, "Durability").
+// Issues persist requests, and holds back the messages that depend on them (thesis §3.8, §10.2.1;
+// docs/internals/protocol.md, "Durability").
 public sealed partial class RaftCore
 {
     private readonly PersistQueue _persist = new();
@@ -50,7 +51,8 @@ public sealed partial class RaftCore
         {
             isAdvanced = true;
 
-            // Entries that a pending truncation will remove don't count as durable, whether or not the truncation has been issued yet.
+            // Entries that a pending truncation will remove don't count as durable, whether or not the truncation has
+            // been issued yet.
             LogIndex durableThrough = LogIndex.Min(last.Index, LogIndex.Min(ceiling, _truncateAfter ?? last.Index));
             if (Planted.LateReceiptCounts)
             {
@@ -74,7 +76,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Reports that a log write or fsync failed, so durability can no longer be trusted. A leader sends one final message to transfer leadership. The core then stops permanently.
+    /// Reports that a log write or fsync failed, so durability can no longer be trusted. A leader sends one final
+    /// message to transfer leadership. The core then stops permanently.
     /// </summary>
     public void StorageFailed(Instant now)
     {
@@ -84,7 +87,8 @@ public sealed partial class RaftCore
             return;
         }
 
-        // isLeaving makes the best follower campaign immediately, even with a shorter log. Without this transfer, followers that still consider us leader would reject each other for an election timeout.
+        // isLeaving makes the best follower campaign immediately, even with a shorter log. Without this transfer,
+        // followers that still consider us leader would reject each other for an election timeout.
         if (_leader is { } leader)
         {
             NodeId? successor = BestSuccessor(leader);
@@ -148,7 +152,8 @@ public sealed partial class RaftCore
         _hardStateIn = _persist.NextSequence;
     }
 
-    // The log kind is set only once, and is persisted in the same request as the first entries. No message depends on the kind alone.
+    // The log kind is set only once, and is persisted in the same request as the first entries. No message depends on
+    // the kind alone.
     private void DecideLogKind(LogKind kind)
     {
         if (_logKind == LogKind.Undecided)
@@ -177,14 +182,16 @@ public sealed partial class RaftCore
             Term = _term,
         };
 
-    // Every message implies that we are in the message's term, so all messages wait until the term and vote are durable. A single rule is safer than a list of exceptions.
+    // Every message implies that we are in the message's term, so all messages wait until the term and vote are
+    // durable. A single rule is safer than a list of exceptions.
     private void Send(in Message message) => SendAfter(_hardStateIn, message);
 
     private void SendAfter(ulong persistSequence, in Message message)
     {
         if (message.Term == Term.Zero)
         {
-            // The term was lost with the log, or this node never had one. Every node rejects a message with term 0, and the peer will retry.
+            // The term was lost with the log, or this node never had one. Every node rejects a message with term 0, and
+            // the peer will retry.
             return;
         }
 

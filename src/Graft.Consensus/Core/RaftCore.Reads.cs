@@ -250,7 +250,8 @@ public sealed partial class RaftCore
     /// Shortens leases because another node has a shorter election timeout, and so may help elect a new leader sooner.
     /// </summary>
     /// <param name="least">
-    /// The shortest election timeout of all voters. This node's own timeout is used if shorter. Pass zero to disable leases when the clock is unreliable.
+    /// The shortest election timeout of all voters. This node's own timeout is used if shorter. Pass zero to disable
+    /// leases when the clock is unreliable.
     /// </param>
     public void LimitLease(TimeSpan least) =>
         _shortestTimeout = least < _options.ElectionTimeout ? least : _options.ElectionTimeout;

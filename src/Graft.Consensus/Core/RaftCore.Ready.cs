@@ -106,7 +106,8 @@ public sealed partial class RaftCore
         _abandoned = null;
         if (_isReceivingNew && _receiving is { } receiving && _persist.CompletedThrough >= _logKindIn)
         {
-            // Snapshots are stored separately from the log, so wait until the log kind is durable. If a crash left the snapshot but not the kind, we couldn't determine whether the snapshot contains state.
+            // Snapshots are stored separately from the log, so wait until the log kind is durable. If a crash left the
+            // snapshot but not the kind, we couldn't determine whether the snapshot contains state.
             _isReceivingNew = false;
             ready.SnapshotToReceive = receiving.Snapshot;
             ready.SnapshotFrom = receiving.From;

@@ -4,7 +4,8 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// Cancels the repair requested by <see cref="RestoredState.Lost"/>. Call this when the group turns out to have been created after the loss, and so cannot have lost any entries.
+    /// Cancels the repair requested by <see cref="RestoredState.Lost"/>. Call this when the group turns out to have
+    /// been created after the loss, and so cannot have lost any entries.
     /// </summary>
     public void DisproveLoss(Instant now)
     {
@@ -13,7 +14,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the term and vote were lost with the log. The node counts toward no commit and confirms no read until enough other voters have reported their terms.
+    /// Whether the term and vote were lost with the log. The node counts toward no commit and confirms no read until
+    /// enough other voters have reported their terms.
     /// </summary>
     private bool IsTermUnknown => _repair is { IsTermUnknown: true } && !Planted.UnknownTermCounts;
 
@@ -36,7 +38,8 @@ public sealed partial class RaftCore
         TryEndRepair();
         if (IsTermUnknown && follower.Leader is { } leader)
         {
-            // A leader resends a lost append once a later round is confirmed, but we confirm no rounds. This reply prompts the leader to continue.
+            // A leader resends a lost append once a later round is confirmed, but we confirm no rounds. This reply
+            // prompts the leader to continue.
             Send(
                 Draft(MessageKind.AppendEntriesReply, leader, follower.LeaderIncarnation) with
                 {
@@ -47,7 +50,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // Queries the other voters' terms with pre-votes, which change no state on either side. A rejection carries the voter's term, and a grant implies that the voter's term is not higher than ours.
+    // Queries the other voters' terms with pre-votes, which change no state on either side. A rejection carries the
+    // voter's term, and a grant implies that the voter's term is not higher than ours.
     private void RequestTerms(Repair repair)
     {
         ulong sequence = ++_campaigns;

@@ -4,7 +4,8 @@ namespace Graft.Consensus;
 // (snapshots for compacted entries).
 public sealed partial class RaftCore
 {
-    // The next append sequence number, never reused within an incarnation. The host may still report an append from an earlier term in which we were leader, and that append must not be mistaken for a current one.
+    // The next append sequence number, never reused within an incarnation. The host may still report an append from an
+    // earlier term in which we were leader, and that append must not be mistaken for a current one.
     private ulong _nextAppend = 1;
 
     /// <summary>Sends a member its missing entries, within its flow control window.</summary>
@@ -102,7 +103,8 @@ public sealed partial class RaftCore
         progress.Next = last.Next;
     }
 
-    // Returns the last index of the next append. An append covers one term, contains at most one configuration (as the last entry), and respects the entry and byte limits.
+    // Returns the last index of the next append. An append covers one term, contains at most one configuration (as the
+    // last entry), and respects the entry and byte limits.
     private LogIndex EndOfRange(
         LeaderState leader,
         Progress progress,
@@ -156,7 +158,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Reports how much of an append the host sent after clipping the range to the byte limit (<see cref="Message.HostClips"/>), or that nothing could be sent.
+    /// Reports how much of an append the host sent after clipping the range to the byte limit
+    /// (<see cref="Message.HostClips"/>), or that nothing could be sent.
     /// </summary>
     /// <param name="to">The recipient.</param>
     /// <param name="sequence">The append's sequence number.</param>
@@ -230,7 +233,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // Looks up the progress of a reply's sender and records the contact. Rejects replies from non-members and from earlier incarnations.
+    // Looks up the progress of a reply's sender and records the contact. Rejects replies from non-members and from
+    // earlier incarnations.
     private StepOutcome AcceptReply(in Message m, out LeaderState? leader, out Progress? progress)
     {
         progress = null;
@@ -348,7 +352,8 @@ public sealed partial class RaftCore
         LogIndex rejectedIndex = m.Last;
         bool isCurrent = progress.State switch
         {
-            ProgressState.Probe => rejectedIndex == progress.Next.Previous && m.Sequence >= progress.AcceptsRefusalsFrom,
+            ProgressState.Probe => rejectedIndex == progress.Next.Previous
+                && m.Sequence >= progress.AcceptsRefusalsFrom,
             ProgressState.Replicate => rejectedIndex >= progress.Match && m.Sequence >= progress.AcceptsRefusalsFrom,
             _ => false,
         };

@@ -1,23 +1,31 @@
 namespace Graft.Consensus;
 
-// Quiescence: idle groups stop exchanging heartbeats. This is not in the thesis. The design follows CockroachDB's quiescence and TiKV's hibernation, whose known problems shaped the rules in docs/internals/protocol.md, "Quiescence (rest)".
+// Quiescence: idle groups stop exchanging heartbeats. This is not in the thesis. The design follows CockroachDB's
+// quiescence and TiKV's hibernation, whose known problems shaped the rules in docs/internals/protocol.md, "Quiescence
+// (rest)".
 public sealed partial class RaftCore
 {
     private bool _isResting;
 
     /// <summary>
-    /// Whether the group is quiesced, meaning that heartbeats are neither sent nor expected. The host reports peer liveness with <see cref="Vouch"/>, and calls <see cref="Wake"/> when a peer goes silent. Any input for the group also ends quiescence.
+    /// Whether the group is quiesced, meaning that heartbeats are neither sent nor expected. The host reports peer
+    /// liveness with <see cref="Vouch"/>, and calls <see cref="Wake"/> when a peer goes silent. Any input for the group
+    /// also ends quiescence.
     /// </summary>
     public bool IsResting => _isResting;
 
-    /// <summary>Reports that a peer is alive. Any message from the peer counts, including messages for other groups.</summary>
+    /// <summary>
+    /// Reports that a peer is alive. Any message from the peer counts, including messages for other groups.
+    /// </summary>
     /// <param name="node">The peer.</param>
     /// <param name="heardAt">
-    /// When the message arrived, by this node's clock. The message must come from the incarnation that the peer had when this core quiesced.
+    /// When the message arrived, by this node's clock. The message must come from the incarnation that the peer had
+    /// when this core quiesced.
     /// </param>
     /// <param name="now">The current time.</param>
     /// <remarks>
-    /// Has an effect only while this core is quiesced. Safety does not depend on this call, which postpones a follower's election timeout and a leader's quorum check but confirms neither a round nor a lease.
+    /// Has an effect only while this core is quiesced. Safety does not depend on this call, which postpones a
+    /// follower's election timeout and a leader's quorum check but confirms neither a round nor a lease.
     /// </remarks>
     public void Vouch(NodeId node, Instant heardAt, Instant now)
     {
@@ -97,7 +105,8 @@ public sealed partial class RaftCore
         }
         else if (!isAnswered && _follower is { Leader: { } known } follower)
         {
-            // Wake the leader, which would otherwise stay silent until we campaigned. We might even win that election with the vote of the node that woke us.
+            // Wake the leader, which would otherwise stay silent until we campaigned. We might even win that election
+            // with the vote of the node that woke us.
             SendState(known, follower);
         }
     }
@@ -186,7 +195,8 @@ public sealed partial class RaftCore
         return true;
     }
 
-    // During the grace period after a pause, a node without a quorum remains leader. If the group quiesced then, the node would never step down.
+    // During the grace period after a pause, a node without a quorum remains leader. If the group quiesced then, the
+    // node would never step down.
     private bool HasQuorumContact(LeaderState leader) =>
         _now - leader.Tracker.QuorumContact() < _options.ElectionTimeout || Planted.RestsWithoutQuorum;
 
@@ -210,7 +220,9 @@ public sealed partial class RaftCore
         && _heldMessages.Count == 0
         && _durable == _log.Last.Index;
 
-    // A follower quiesces only when it has stored the leader's whole log, knows the log to be committed, and has applied every entry, because a quiesced follower reports no further progress. A follower with a halted state machine also quiesces, and wakes the leader on resuming.
+    // A follower quiesces only when it has stored the leader's whole log, knows the log to be committed, and has
+    // applied every entry, because a quiesced follower reports no further progress. A follower with a halted state
+    // machine also quiesces, and wakes the leader on resuming.
     private bool MayQuiesce(in Message heartbeat, FollowerState follower) =>
         heartbeat.Commit == _log.Last.Index
         && _commit == _log.Last.Index

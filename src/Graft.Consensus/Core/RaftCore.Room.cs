@@ -1,6 +1,7 @@
 namespace Graft.Consensus;
 
-// Handles a full disk: entries that the disk rejected wait in memory, while terms, votes and configurations proceed without them (docs/internals/protocol.md, "A full disk").
+// Handles a full disk: entries that the disk rejected wait in memory, while terms, votes and configurations proceed
+// without them (docs/internals/protocol.md, "A full disk").
 public sealed partial class RaftCore
 {
     private static readonly LogIndex NoLimit = new(ulong.MaxValue);
@@ -15,23 +16,29 @@ public sealed partial class RaftCore
     /// <summary>The highest index included in a persist request so far.</summary>
     public LogIndex OrderedIndex => _submitted;
 
-    // When we started waiting for the disk, either for a write to complete or for free space. Never if we aren't waiting.
+    // When we started waiting for the disk, either for a write to complete or for free space. Never if we aren't
+    // waiting.
     private Instant DiskPendingSince =>
         _full is { } full && full.Stored < _log.Last.Index
             ? Instant.Earlier(full.Since, _persist.OldestAt)
             : _persist.OldestAt;
 
-    // The last entry that counts in elections. Uncommitted entries that the disk rejected were never acknowledged, so no node relies on them. If they counted, a node with a full disk would reject every candidate that lacks them, yet couldn't become leader itself.
+    // The last entry that counts in elections. Uncommitted entries that the disk rejected were never acknowledged, so
+    // no node relies on them. If they counted, a node with a full disk would reject every candidate that lacks them,
+    // yet couldn't become leader itself.
     private EntryId LastInElections =>
         _full is null || _leader is not null || Planted.RefusedEntriesCount
             ? _log.Last
             : EntryAt(LogIndex.Max(_durable, _commit));
 
-    // Whether the disk is too full to store all committed entries. Other members have those entries and can become leader instead.
+    // Whether the disk is too full to store all committed entries. Other members have those entries and can become
+    // leader instead.
     private bool LacksSpaceForCommitted => _full is not null && _durable < _commit;
 
     /// <summary>
-    /// Reports that the outstanding persist requests failed because the disk is full. All of their changes except entries are requested again immediately. The entries stay in the in-memory log and are requested again as far as <see cref="LimitStoring"/> allows.
+    /// Reports that the outstanding persist requests failed because the disk is full. All of their changes except
+    /// entries are requested again immediately. The entries stay in the in-memory log and are requested again as far as
+    /// <see cref="LimitStoring"/> allows.
     /// </summary>
     /// <remarks>
     /// Call only when no request is in progress: each must have completed or been rejected, and none may have been

@@ -15,7 +15,8 @@ public sealed partial class RaftCore
         bool isUnfetched = progress.SnapshotBytes == 0 && _now - progress.LastAdvance >= _options.ElectionTimeout;
         if (isUnfetched && _snapshot!.Last.Index > progress.Snapshot!.Last.Index)
         {
-            // The member has fetched none of the older snapshot, which may have been deleted by now. Offer the newest one.
+            // The member has fetched none of the older snapshot, which may have been deleted by now. Offer the newest
+            // one.
             progress.BecomeSnapshot(_snapshot, _now);
         }
 
@@ -36,12 +37,15 @@ public sealed partial class RaftCore
     /// </summary>
     /// <param name="member">The member that needs a snapshot.</param>
     /// <param name="held">
-    /// The last entry of the other node's snapshot. Pass <see cref="EntryId.Zero"/> to revert to this node's newest snapshot when the other one is no longer available.
+    /// The last entry of the other node's snapshot. Pass <see cref="EntryId.Zero"/> to revert to this node's newest
+    /// snapshot when the other one is no longer available.
     /// </param>
     /// <param name="bytes">The snapshot's size, used only to report progress.</param>
     /// <param name="now">The current time.</param>
     /// <returns>
-    /// False if this node is not the leader, the member needs no snapshot, or the snapshot's last entry is not a committed entry in our log. The leader needs that entry to determine the snapshot's configuration and to send the subsequent entries.
+    /// False if this node is not the leader, the member needs no snapshot, or the snapshot's last entry is not a
+    /// committed entry in our log. The leader needs that entry to determine the snapshot's configuration and to send
+    /// the subsequent entries.
     /// </returns>
     public bool OfferInstead(NodeId member, EntryId held, long bytes, Instant now)
     {
@@ -102,7 +106,8 @@ public sealed partial class RaftCore
         Snapshot offered = m.Snapshot!;
         if (IsOfOtherLogKind(m))
         {
-            // Reject even if the snapshot would replace our whole log. Accepting would be safe, but that case is unreachable: a leader offers a snapshot only after appends, which we reject.
+            // Reject even if the snapshot would replace our whole log. Accepting would be safe, but that case is
+            // unreachable: a leader offers a snapshot only after appends, which we reject.
             Send(
                 Draft(MessageKind.InstallSnapshotReply, m) with
                 {
@@ -181,7 +186,9 @@ public sealed partial class RaftCore
     /// <summary>Reports that the snapshot is complete, verified and durable under its final name.</summary>
     /// <returns>False if the snapshot is no longer needed; the host may delete it.</returns>
     /// <remarks>
-    /// The snapshot replaces the state through <see cref="PersistOrder.Install"/> in the next <see cref="Ready"/>. The log is replaced too, unless it contains the snapshot's last entry. In that case the later entries are kept, because they may have been acknowledged.
+    /// The snapshot replaces the state through <see cref="PersistOrder.Install"/> in the next <see cref="Ready"/>. The
+    /// log is replaced too, unless it contains the snapshot's last entry. In that case the later entries are kept,
+    /// because they may have been acknowledged.
     /// </remarks>
     public bool SnapshotReceived(EntryId snapshot, Instant now)
     {
@@ -272,7 +279,8 @@ public sealed partial class RaftCore
         if (snapshot.Last.Index > _commit)
         {
             throw new ArgumentException(
-                $"The snapshot must contain only committed entries, but ends at entry {snapshot.Last}, beyond commit index {_commit}.",
+                $"The snapshot must contain only committed entries, but ends at entry {snapshot.Last}, beyond "
+                    + $"commit index {_commit}.",
                 nameof(snapshot)
             );
         }

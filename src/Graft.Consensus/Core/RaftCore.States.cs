@@ -1,6 +1,7 @@
 namespace Graft.Consensus;
 
-// Tracks the apply progress of the state machines. The thesis assumes that they keep up with the log, but ours may take seconds for a few entries (docs/internals/protocol.md, "Slow and halted states").
+// Tracks the apply progress of the state machines. The thesis assumes that they keep up with the log, but ours may take
+// seconds for a few entries (docs/internals/protocol.md, "Slow and halted states").
 public sealed partial class RaftCore
 {
     // A host that reports no progress is assumed to have applied everything.
@@ -13,10 +14,13 @@ public sealed partial class RaftCore
     /// <summary>Whether the host's state machine has stopped applying entries (<see cref="SetHalted"/>).</summary>
     internal bool IsHalted { get; private set; }
 
-    /// <summary>Whether this node is the leader and could transfer leadership now to a voter whose state machine is running.</summary>
+    /// <summary>
+    /// Whether this node is the leader and could transfer leadership now to a voter whose state machine is running.
+    /// </summary>
     internal bool HasRunningSuccessor => _leader is { } leader && BestRunningSuccessor(leader) is not null;
 
-    // Replies reuse the Transfer flag to mean "halted". Released versions close the connection on an unknown flag, but ignore Transfer in a reply.
+    // Replies reuse the Transfer flag to mean "halted". Released versions close the connection on an unknown flag, but
+    // ignore Transfer in a reply.
     private MessageFlags HaltedFlag => IsHalted ? MessageFlags.Transfer : MessageFlags.None;
 
     // The value reported to the leader: the first committed entry that is not yet applied, or zero.
@@ -53,7 +57,8 @@ public sealed partial class RaftCore
     /// <summary>Whether this node is the leader and the member last reported a halted state machine.</summary>
     internal bool IsMemberHalted(NodeId member) => _leader?.Tracker.Find(member) is { StateLag.IsHalted: true };
 
-    // Notifies the leader that this follower is awake. Repeated until the leader responds, because until then a quiesced leader relies on this follower's promise not to vote for another node.
+    // Notifies the leader that this follower is awake. Repeated until the leader responds, because until then a
+    // quiesced leader relies on this follower's promise not to vote for another node.
     private void SendState(NodeId leader, FollowerState follower)
     {
         follower.RepeatWakeUpAt = _now + _options.Heartbeat;
@@ -67,7 +72,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether a leadership transfer to the voter (or, if null, to the best successor) would be rejected because that node's state machine lags so much that clients would have to wait.
+    /// Whether a leadership transfer to the voter (or, if null, to the best successor) would be rejected because that
+    /// node's state machine lags so much that clients would have to wait.
     /// </summary>
     internal bool IsStateFarBehind(NodeId? voter) =>
         _leader is { } leader
@@ -76,7 +82,8 @@ public sealed partial class RaftCore
         && !IsUnreachable(progress)
         && IsFarBehind(progress);
 
-    // A leader whose state machine is halted or far behind would make all clients wait. Such a node skips only every second campaign, because it may be the only node that can win.
+    // A leader whose state machine is halted or far behind would make all clients wait. Such a node skips only every
+    // second campaign, because it may be the only node that can win.
     private bool SkipsCampaign()
     {
         bool isPoorLeader = IsHalted || _stateLag.IsFar(_now, _options.ElectionTimeout);

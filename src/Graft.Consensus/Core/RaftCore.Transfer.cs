@@ -24,7 +24,8 @@ public sealed partial class RaftCore
     /// <param name="target">A voter that stores payloads, or null to choose the most up-to-date one.</param>
     /// <param name="timeout">The time after which an unfinished transfer is abandoned.</param>
     /// <param name="isLeaving">
-    /// Whether this node cannot remain leader. If true, a successor whose state machine is halted or far behind is acceptable.
+    /// Whether this node cannot remain leader. If true, a successor whose state machine is halted or far behind is
+    /// acceptable.
     /// </param>
     /// <param name="now">The current time.</param>
     internal TransferRefusal TransferLeadership(NodeId? target, TimeSpan timeout, bool isLeaving, Instant now)
@@ -88,7 +89,8 @@ public sealed partial class RaftCore
         AdvanceTransfer(leader);
     }
 
-    // Sends TimeoutNow once the target's log matches ours. The target will catch up, because writes are blocked. TimeoutNow is resent with each heartbeat, so a lost message costs one heartbeat interval, not an outage.
+    // Sends TimeoutNow once the target's log matches ours. The target will catch up, because writes are blocked.
+    // TimeoutNow is resent with each heartbeat, so a lost message costs one heartbeat interval, not an outage.
     private void AdvanceTransfer(LeaderState leader, bool onlyIfReady = false)
     {
         if (leader.Transfer is not { } transfer || (onlyIfReady && transfer.IsSent))
@@ -105,7 +107,8 @@ public sealed partial class RaftCore
 
     private void SendTimeoutNow(LeaderState leader, NodeId target, bool isLeaving = false)
     {
-        // TimeoutNow lets voters ignore leader stickiness, so revoke our lease first. The lease stays revoked for the rest of the term, because the message may arrive arbitrarily late.
+        // TimeoutNow lets voters ignore leader stickiness, so revoke our lease first. The lease stays revoked for the
+        // rest of the term, because the message may arrive arbitrarily late.
         leader.IsLeaseRevoked = !Planted.TransferKeepsLease;
         leader.TimeoutNowSentAt = _log.Last.Index;
         Progress progress = leader.Tracker.Find(target)!;
@@ -120,7 +123,9 @@ public sealed partial class RaftCore
 
     private StepOutcome HandleTimeoutNow(in Message m, FollowerState follower)
     {
-        // The leader sends TimeoutNow when both logs match. A mismatch means that the message is stale and the leader has resumed, so a campaign would cause a needless leader change. That doesn't apply if the leader has stepped down (IsTransfer).
+        // The leader sends TimeoutNow when both logs match. A mismatch means that the message is stale and the leader
+        // has resumed, so a campaign would cause a needless leader change. That doesn't apply if the leader has stepped
+        // down (IsTransfer).
         if (!MayCampaign || (_log.Last.Index != m.Last && !m.IsTransfer))
         {
             return StepOutcome.Stale;
@@ -148,7 +153,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // A leader with a stalled disk commits only on the followers' disks, if at all, and serves clients poorly. Heartbeats continue, so no other node would notice and the leader must start the transfer itself.
+    // A leader with a stalled disk commits only on the followers' disks, if at all, and serves clients poorly.
+    // Heartbeats continue, so no other node would notice and the leader must start the transfer itself.
     private void CheckDisk(LeaderState leader)
     {
         bool isFree = leader.Transfer is null && _transferResult is null;
@@ -159,7 +165,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the responsive, non-witness voter with the highest match index, preferring voters whose state machine is neither halted nor far behind. Ties go to the lowest ID.
+    /// Returns the responsive, non-witness voter with the highest match index, preferring voters whose state machine is
+    /// neither halted nor far behind. Ties go to the lowest ID.
     /// </summary>
     private NodeId? BestSuccessor(LeaderState leader)
     {

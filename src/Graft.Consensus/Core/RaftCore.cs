@@ -5,10 +5,16 @@ namespace Graft.Consensus;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The core is deterministic: the same inputs in the same order produce the same outputs. Time is passed as an argument, and randomness comes from a seed. The core handles indexes and terms, never payloads. It never blocks and is not thread-safe; a host that serializes calls needs no lock. Time must be monotonic: passing an earlier time than before is a host bug, and throws <see cref="InvariantViolationException"/>.
+/// The core is deterministic: the same inputs in the same order produce the same outputs. Time is passed as an
+/// argument, and randomness comes from a seed. The core handles indexes and terms, never payloads. It never blocks and
+/// is not thread-safe; a host that serializes calls needs no lock. Time must be monotonic: passing an earlier time than
+/// before is a host bug, and throws <see cref="InvariantViolationException"/>.
 /// </para>
 /// <para>
-/// The host supplies any number of inputs (<see cref="Step"/>, <see cref="Propose(ReadOnlySpan{int}, Instant)"/>, <see cref="Persisted"/>, <see cref="Tick"/>, …), then calls <see cref="TakeReady"/> and performs the work returned. The host must call <see cref="Tick"/> when <see cref="NextDeadline"/> is reached. Inputs supplied together are handled in one Ready, which is the only form of batching.
+/// The host supplies any number of inputs (<see cref="Step"/>, <see cref="Propose(ReadOnlySpan{int}, Instant)"/>,
+/// <see cref="Persisted"/>, <see cref="Tick"/>, …), then calls <see cref="TakeReady"/> and performs the work returned.
+/// The host must call <see cref="Tick"/> when <see cref="NextDeadline"/> is reached. Inputs supplied together are
+/// handled in one Ready, which is the only form of batching.
 /// </para>
 /// <para>
 /// docs/internals/protocol.md lists each rule with its implementation, thesis section and test. T is the election
@@ -29,7 +35,9 @@ public sealed partial class RaftCore
     private const ulong NumberLimit = 1UL << 62;
     private const ulong EntriesPerMessageLimit = 1UL << 24;
 
-    // The largest term increase accepted from one message, so that a corrupt message cannot exhaust the term space. Real clusters never reach this limit (2^32 elections at one per millisecond take seven weeks), so even a node at term 0 can learn any real term.
+    // The largest term increase accepted from one message, so that a corrupt message cannot exhaust the term space.
+    // Real clusters never reach this limit (2^32 elections at one per millisecond take seven weeks), so even a node at
+    // term 0 can learn any real term.
     private const ulong TermJumpMax = 1UL << 32;
 
     private readonly RaftOptions _options;
@@ -62,7 +70,8 @@ public sealed partial class RaftCore
     private Instant _wakeAt = Instant.Never;
 
     /// <summary>
-    /// When we last heard from a leader. We don't vote against that leader for an election timeout afterwards, even across term and role changes (thesis §4.2.3).
+    /// When we last heard from a leader. We don't vote against that leader for an election timeout afterwards, even
+    /// across term and role changes (thesis §4.2.3).
     /// </summary>
     private Instant _leaderHeardAt;
 
@@ -100,7 +109,9 @@ public sealed partial class RaftCore
         _snapshot = restored.Snapshot;
         if (_snapshot is { } snapshot && !_log.Contains(snapshot.Last))
         {
-            // The log ends before the snapshot or conflicts with the snapshot, so we crashed between the two steps of an install. The snapshot is committed and the conflicting entries are not. The first persist request completes the install.
+            // The log ends before the snapshot or conflicts with the snapshot, so we crashed between the two steps of
+            // an install. The snapshot is committed and the conflicting entries are not. The first persist request
+            // completes the install.
             _log.Reset(snapshot.Last);
             _memberships.Reset(snapshot.MembershipIndex, snapshot.Membership);
             (_install, _installResetsLog) = (snapshot, true);
@@ -111,7 +122,8 @@ public sealed partial class RaftCore
         _votedFor = restored.HardState.VotedFor;
         if (_snapshot is { } covered && covered.Last.Term > _term)
         {
-            // The host stores snapshots separately, and we crashed before the snapshot's term was persisted. We can't have sent any message in that term, so raising our term is safe.
+            // The host stores snapshots separately, and we crashed before the snapshot's term was persisted. We can't
+            // have sent any message in that term, so raising our term is safe.
             RaiseTerm(covered.Last.Term);
         }
 
@@ -124,7 +136,8 @@ public sealed partial class RaftCore
         _submitted = _log.Last.Index;
         if (_repair is not null)
         {
-            // The repair may already be complete: we crashed before recording the completion, or a snapshot covers the lost entries.
+            // The repair may already be complete: we crashed before recording the completion, or a snapshot covers the
+            // lost entries.
             TryEndRepair();
         }
 
@@ -213,7 +226,8 @@ public sealed partial class RaftCore
     public Snapshot? NewestSnapshot => _snapshot;
 
     /// <summary>
-    /// Whether this node is recovering lost entries that it may have acknowledged. During the repair the node doesn't campaign, and votes only for candidates known to have those entries.
+    /// Whether this node is recovering lost entries that it may have acknowledged. During the repair the node doesn't
+    /// campaign, and votes only for candidates known to have those entries.
     /// </summary>
     public bool IsRepairing => _repair is not null;
 
@@ -333,14 +347,16 @@ public sealed partial class RaftCore
         return StepOutcome.Accepted;
     }
 
-    // If the leader addresses our previous incarnation, reply with the current one. Otherwise we would drop that leader's messages forever.
+    // If the leader addresses our previous incarnation, reply with the current one. Otherwise we would drop that
+    // leader's messages forever.
     private StepOutcome OnOtherIncarnation(in Message m)
     {
         if (m.ToIncarnation < _options.Incarnation)
         {
             if (m.Term > _term && m.Kind is (MessageKind.AppendEntries or MessageKind.Heartbeat))
             {
-                // We lost our term too. Adopt the leader's term, or the leader would ignore our reply as stale and never learn our new incarnation.
+                // We lost our term too. Adopt the leader's term, or the leader would ignore our reply as stale and
+                // never learn our new incarnation.
                 BecomeFollower(m.Term, leader: null);
             }
 
@@ -349,7 +365,8 @@ public sealed partial class RaftCore
                 && m.Kind is (MessageKind.AppendEntries or MessageKind.InstallSnapshot or MessageKind.Heartbeat)
             )
             {
-                // The sender is a deposed leader. Report our term despite the old incarnation, or the sender would keep leading the other nodes while we stayed leaderless in a higher term forever.
+                // The sender is a deposed leader. Report our term despite the old incarnation, or the sender would keep
+                // leading the other nodes while we stayed leaderless in a higher term forever.
                 OnTermBehind(m);
             }
             else if (m.Kind == MessageKind.AppendEntries)
@@ -383,7 +400,8 @@ public sealed partial class RaftCore
             case MessageKind.PreVoteReply when m.IsGranted || m.Term < _term:
                 return HandlePreVoteReply(m);
             case MessageKind.RequestVoteReply when m.Term < _term:
-                // A voter that rejects because of leader stickiness replies with its own, lower term. The sequence number identifies the campaign.
+                // A voter that rejects because of leader stickiness replies with its own, lower term. The sequence
+                // number identifies the campaign.
                 return m.IsGranted ? StepOutcome.Stale : HandleRequestVoteReply(m);
         }
 
@@ -438,7 +456,8 @@ public sealed partial class RaftCore
         };
     }
 
-    // Handles a message from an earlier term. A deposed leader gets the new term, and so steps down. Late replies are dropped.
+    // Handles a message from an earlier term. A deposed leader gets the new term, and so steps down. Late replies are
+    // dropped.
     private StepOutcome OnTermBehind(in Message m)
     {
         switch (m.Kind)

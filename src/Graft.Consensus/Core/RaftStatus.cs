@@ -50,7 +50,9 @@ public sealed record RaftStatus
     /// <summary>The effective configuration: the last one in the node's log, committed or not.</summary>
     public required Membership Membership { get; init; }
 
-    /// <summary>The index of the effective configuration. A membership change must specify this as the expected index.</summary>
+    /// <summary>
+    /// The index of the effective configuration. A membership change must specify this as the expected index.
+    /// </summary>
     public required LogIndex MembershipIndex { get; init; }
 
     /// <summary>Whether a membership change is in progress: the configuration is uncommitted or joint.</summary>
@@ -72,12 +74,14 @@ public sealed record RaftStatus
     public required int ReadsPending { get; init; }
 
     /// <summary>
-    /// Whether the node is recovering lost entries that it may have acknowledged. During the repair the node doesn't campaign, and votes only for candidates known to have those entries.
+    /// Whether the node is recovering lost entries that it may have acknowledged. During the repair the node doesn't
+    /// campaign, and votes only for candidates known to have those entries.
     /// </summary>
     public required bool IsRepairing { get; init; }
 
     /// <summary>
-    /// Whether the term was lost along with the log. The node counts toward no commit and confirms no read until the log is recovered and enough other voters have reported their terms.
+    /// Whether the term was lost along with the log. The node counts toward no commit and confirms no read until the
+    /// log is recovered and enough other voters have reported their terms.
     /// </summary>
     public bool IsTermUnknown { get; init; }
 
@@ -110,7 +114,9 @@ public sealed record RaftStatus
         if (IsTermUnknown && Leader is not null)
         {
             text.Append(
-                " This node lost its log, and does not count toward the quorum for writes or reads until the log is recovered and enough other voters have responded. If this persists, start or reconnect the missing voters."
+                " This node lost its log, and does not count toward the quorum for writes or reads until the log is "
+                    + "recovered and enough other voters have responded. "
+                    + "If this persists, start or reconnect the missing voters."
             );
         }
 
@@ -124,7 +130,10 @@ public sealed record RaftStatus
 
         if (TransferTarget is { } target)
         {
-            text.Append(CultureInfo.InvariantCulture, $" Leadership is being transferred to {target}; writes are paused.");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $" Leadership is being transferred to {target}; writes are paused."
+            );
         }
 
         foreach (MemberStatus member in Members)
@@ -132,7 +141,8 @@ public sealed record RaftStatus
             AppendMember(text, member);
         }
 
-        // Only the leader knows for sure whether a change is complete. The other nodes learn of the commit with the next message.
+        // Only the leader knows for sure whether a change is complete. The other nodes learn of the commit with the
+        // next message.
         if (IsMembershipChanging && (Leader == Node || Membership.IsJoint))
         {
             text.Append(
@@ -170,19 +180,23 @@ public sealed record RaftStatus
             Leaderlessness.None => $"is a follower of {Leader} in term {Term.Value}.",
             Leaderlessness.Stopped =>
                 "has stopped after a storage failure. Replace the disk or the log, then restart the node.",
-            Leaderlessness.NoMembership => "is not a member of a cluster yet. Bootstrap a new cluster, or add the node to an existing one.",
-            Leaderlessness.CannotLead => "has no leader and cannot become one, because it is a learner, a witness or no longer a member.",
-            Leaderlessness.Removed =>
-                "was removed by a membership change and no longer campaigns. Stop the node; its data directory can then be deleted.",
+            Leaderlessness.NoMembership =>
+                "is not a member of a cluster yet. Bootstrap a new cluster, or add the node to an existing one.",
+            Leaderlessness.CannotLead =>
+                "has no leader and cannot become one, because it is a learner, a witness or no longer a member.",
+            Leaderlessness.Removed => "was removed by a membership change and no longer campaigns. Stop the node; "
+                + "its data directory can then be deleted.",
             Leaderlessness.AwaitingGap =>
                 "was recovered from quorum loss, and will become the leader after writing a snapshot.",
             Leaderlessness.Repairing =>
                 "lost log entries that it may have acknowledged, and is waiting for a leader to resend them.",
             Leaderlessness.DiskStalled =>
-                "has no leader and is not campaigning, because its disk is stalled or has no space for committed entries.",
+                "has no leader and is not campaigning, because its disk is stalled or has no space for "
+                    + "committed entries.",
             Leaderlessness.WaitingForTimeout =>
                 $"has no leader in term {Term.Value}, and will campaign when the election timeout expires.",
-            Leaderlessness.WaitingForVotes => $"is campaigning for term {LastCampaign?.Term.Value}; {DescribeCampaign()}",
+            Leaderlessness.WaitingForVotes =>
+                $"is campaigning for term {LastCampaign?.Term.Value}; {DescribeCampaign()}",
             _ => $"did not win the election for term {LastCampaign?.Term.Value}; {DescribeCampaign()}",
         };
 
@@ -209,19 +223,22 @@ public sealed record RaftStatus
         string? problem = member.State switch
         {
             ProgressState.Suspect =>
-                "no longer has entries that it acknowledged: the disk was rolled back or lost fsynced data. Remove the member, then add it again with an empty data directory.",
+                "no longer has entries that it acknowledged: the disk was rolled back or lost fsynced data. "
+                    + "Remove the member, then add it again with an empty data directory.",
             ProgressState.Unfit when member.Member.IsWitness =>
-                "is configured as a witness but was previously a full member. Remove the member, then add it again with a new ID and an empty data directory.",
-            ProgressState.Unfit =>
-                "was previously a witness, so its log has no payloads. Remove the member, then add it again with a new ID and an empty data directory.",
-            _ when member.IsSilent =>
-                $"has not responded for {member.SilentFor.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms.",
+                "is configured as a witness but was previously a full member. "
+                    + "Remove the member, then add it again with a new ID and an empty data directory.",
+            ProgressState.Unfit => "was previously a witness, so its log has no payloads. "
+                + "Remove the member, then add it again with a new ID and an empty data directory.",
+            _ when member.IsSilent => $"has not responded for "
+                + $"{member.SilentFor.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms.",
             ProgressState.Snapshot =>
                 $"is downloading snapshot {member.SnapshotOffered} ({member.SnapshotBytes} bytes so far).",
             _ when member.IsTooSlow =>
                 $"is not catching up: still {member.Lag} entries behind after {CatchUp.RoundsMax} rounds.",
             ProgressState.Probe when member.Incarnation == Incarnation.Unknown => "has not responded in this term.",
-            ProgressState.Probe => $"is being probed to find where its log matches the leader's ({member.Lag} entries behind).",
+            ProgressState.Probe =>
+                $"is being probed to find where its log matches the leader's ({member.Lag} entries behind).",
             _ => null,
         };
         if (problem is not null)

@@ -9,7 +9,12 @@ namespace Graft.Consensus;
 /// <list type="number">
 /// <item>Encode <see cref="OwnEntries"/>, the core's own no-ops and configurations, before anything else. They are sent
 /// and persisted like the entries of a <see cref="Proposal"/>, and are not available anywhere else.</item>
-/// <item>Send <see cref="Messages"/> immediately. This is always safe, because the core holds back any message that depends on a write until that write's receipt arrives. For an append with <see cref="Message.HostClips"/>, send as much as fits and call <see cref="RaftCore.ReportSent"/>, even if nothing was sent. The follower gets no further appends until then.</item>
+/// <item>
+/// Send <see cref="Messages"/> immediately. This is always safe, because the core holds back any message that depends
+/// on a write until that write's receipt arrives. For an append with <see cref="Message.HostClips"/>, send as much as
+/// fits and call <see cref="RaftCore.ReportSent"/>, even if nothing was sent. The follower gets no further appends
+/// until then.
+/// </item>
 /// <item>Make <see cref="Persist"/> durable after all earlier persist requests, then call
 /// <see cref="RaftCore.Persisted"/>. Sending does not wait for this (thesis §10.2.1).</item>
 /// <item>Apply the log up to <see cref="Commit"/>. After a <see cref="PersistOrder.Install"/>, restore that snapshot
@@ -73,7 +78,8 @@ public sealed class Ready
     public TransferResult? Transfer { get; internal set; }
 
     /// <summary>
-    /// A snapshot that the host must fetch, from the sender or any other node that has a copy, before calling <see cref="RaftCore.SnapshotReceived"/>.
+    /// A snapshot that the host must fetch, from the sender or any other node that has a copy, before calling
+    /// <see cref="RaftCore.SnapshotReceived"/>.
     /// </summary>
     public Snapshot? SnapshotToReceive { get; internal set; }
 

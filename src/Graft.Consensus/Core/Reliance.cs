@@ -11,6 +11,8 @@ public enum Reliance
     /// </summary>
     Present,
 
-    /// <summary>The peer was unreachable when the core quiesced. The core must be woken when the peer returns.</summary>
+    /// <summary>
+    /// The peer was unreachable when the core quiesced. The core must be woken when the peer returns.
+    /// </summary>
     Absent,
 }

@@ -45,7 +45,9 @@ public sealed class RestoredState
     /// clusters.
     /// </para>
     /// <para>
-    /// Like any restored state, the result describes the contents of the disk. The host must make the hard state and the configuration entry (index 1, term 1) durable before constructing a core. The core persists only later entries, so otherwise the log would begin at index 2 after the first crash.
+    /// Like any restored state, the result describes the contents of the disk. The host must make the hard state and
+    /// the configuration entry (index 1, term 1) durable before constructing a core. The core persists only later
+    /// entries, so otherwise the log would begin at index 2 after the first crash.
     /// </para>
     /// </remarks>
     public static RestoredState Founding(Membership membership)

@@ -20,30 +20,35 @@ internal static class RestoredStateCheck
             last = new EntryId(run.Term, run.Last);
         }
 
-        // Snapshots are stored separately, so a snapshot may become durable before the hard state records the snapshot's term.
+        // Snapshots are stored separately, so a snapshot may become durable before the hard state records the
+        // snapshot's term.
         Term term =
             restored.Snapshot is { } snapshot && snapshot.Last.Term > restored.HardState.Term
                 ? snapshot.Last.Term
                 : restored.HardState.Term;
         Require(
             term >= last.Term,
-            $"The stored term {restored.HardState.Term} is lower than the term of the last entry ({last}). The term must be persisted before the entries of that term."
+            $"The stored term {restored.HardState.Term} is lower than the term of the last entry ({last}). "
+                + "The term must be persisted before the entries of that term."
         );
         LogIndex reached = LogIndex.Max(last.Index, restored.Snapshot?.Last.Index ?? LogIndex.Zero);
         Require(
             restored.HardState.Log != LogKind.Undecided || reached <= new LogIndex(1),
-            $"The log extends to index {reached}, but the hard state does not specify the log kind (full or headers-only)."
+            $"The log extends to index {reached}, but the hard state does not specify the log kind (full or "
+                + "headers-only)."
         );
         LogIndex previous = restored.MembershipAtStart.Index;
         Require(
             previous <= restored.LogStart.Index,
-            $"The index of the configuration at the start of the log ({previous}) must not be greater than the log's start index."
+            $"The index of the configuration at the start of the log ({previous}) must not be greater than the "
+                + "log's start index."
         );
         foreach ((LogIndex index, Membership membership) in restored.Memberships)
         {
             Require(
                 index > previous && index > restored.LogStart.Index && index <= last.Index,
-                $"The configuration at index {index} is out of order or outside the log's range ({restored.LogStart.Index}..{last.Index}]."
+                $"The configuration at index {index} is out of order or outside the log's range "
+                    + $"({restored.LogStart.Index}..{last.Index}]."
             );
             Require(membership.IncomingVoters.Length > 0, $"The configuration at index {index} has no voters.");
             Require(

@@ -15,7 +15,8 @@ public enum StepOutcome : byte
     Stale,
 
     /// <summary>
-    /// Dropped: the message is addressed to an earlier incarnation of this node, or comes from an earlier incarnation of the sender.
+    /// Dropped: the message is addressed to an earlier incarnation of this node, or comes from an earlier incarnation
+    /// of the sender.
     /// </summary>
     OtherIncarnation,
 
@@ -53,7 +54,8 @@ public enum StepOutcome : byte
     SecondLeader,
 
     /// <summary>
-    /// The peer no longer has entries that it acknowledged in the current incarnation. The peer's disk was rolled back or lost fsynced data.
+    /// The peer no longer has entries that it acknowledged in the current incarnation. The peer's disk was rolled back
+    /// or lost fsynced data.
     /// </summary>
     LostAcknowledged,
 

@@ -7,10 +7,12 @@ namespace Graft.Consensus;
 /// A possibly stale commit index. This is only a hint that shortens recovery, and never triggers an fsync.
 /// </param>
 /// <param name="Log">
-/// Whether the log stores payloads. The host must persist this, or a witness would restart as a full member and the leader would stop replicating to it.
+/// Whether the log stores payloads. The host must persist this, or a witness would restart as a full member and the
+/// leader would stop replicating to it.
 /// </param>
 public readonly record struct HardState(Term Term, NodeId? VotedFor, LogIndex Commit, LogKind Log = LogKind.Full)
 {
     public override string ToString() =>
-        $"{Term} vote={(VotedFor is { } node ? node.ToString() : "none")} commit={Commit}{(Log == LogKind.HeadersOnly ? " headers" : "")}";
+        $"{Term} vote={(VotedFor is { } node ? node.ToString() : "none")} "
+        + $"commit={Commit}{(Log == LogKind.HeadersOnly ? " headers" : "")}";
 }

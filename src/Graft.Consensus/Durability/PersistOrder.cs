@@ -34,6 +34,7 @@ public readonly record struct PersistOrder(
     public PersistReceipt Receipt => new(Sequence, Last);
 
     public override string ToString() =>
-        $"persist #{Sequence}{(HardState is { } state ? $" {state}" : "")}{(Install is null ? "" : $" install {Install.Last}")}"
+        "persist "
+        + $"#{Sequence}{(HardState is { } state ? $" {state}" : "")}{(Install is null ? "" : $" install {Install.Last}")}"
         + $"{(TruncateAfter is { } after ? $" truncate>{after}" : "")}{(HasEntries ? $" append [{First}..{Last.Index}]" : "")}";
 }

@@ -5,13 +5,21 @@ namespace Graft.Consensus;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The node's acknowledgements may have committed the lost entries. Until those entries are recovered, the node never campaigns, and never votes for a candidate that might lack them (Alagappan et al., <em>Protocol-Aware Recovery</em>, FAST'18).
+/// The node's acknowledgements may have committed the lost entries. Until those entries are recovered, the node never
+/// campaigns, and never votes for a candidate that might lack them (Alagappan et al., <em>Protocol-Aware Recovery</em>,
+/// FAST'18).
 /// </para>
 /// <para>
-/// If the highest possibly acknowledged entry is known, any candidate whose log is at least as up to date has all the lost entries. Otherwise the node waits for the commit index of a leader that knows the node's current incarnation, and so no longer counts the lost entries. Once the node has stored the log up to that index, ending in the leader's term, it has every entry committed earlier.
+/// If the highest possibly acknowledged entry is known, any candidate whose log is at least as up to date has all the
+/// lost entries. Otherwise the node waits for the commit index of a leader that knows the node's current incarnation,
+/// and so no longer counts the lost entries. Once the node has stored the log up to that index, ending in the leader's
+/// term, it has every entry committed earlier.
 /// </para>
 /// <para>
-/// A node that doesn't know that highest entry has also lost its term and vote (<see cref="IsTermUnknown"/>), and so may have helped to replace the leader that it now hears from. Enough other voters to intersect every majority must therefore confirm that they know of no later term. They reply after this node's start, by which time any leader that this node helped earlier has been elected (docs/internals/protocol.md, "Repair after rot").
+/// A node that doesn't know that highest entry has also lost its term and vote (<see cref="IsTermUnknown"/>), and so
+/// may have helped to replace the leader that it now hears from. Enough other voters to intersect every majority must
+/// therefore confirm that they know of no later term. They reply after this node's start, by which time any leader that
+/// this node helped earlier has been elected (docs/internals/protocol.md, "Repair after rot").
 /// </para>
 /// </remarks>
 /// <param name="lost">The loss, as reported by storage.</param>
@@ -75,7 +83,8 @@ internal sealed class Repair(LostEntries lost, NodeId self, Instant settledAt)
         return members.Quorum.Incoming.Outcome(granted: 0, refused: heard) == QuorumOutcome.Lost;
     }
 
-    // If all voters replied, any candidate that holds our forgotten vote is among them, so we know that candidate's term.
+    // If all voters replied, any candidate that holds our forgotten vote is among them, so we know that candidate's
+    // term.
     private bool HaveAllReplied(Membership members)
     {
         foreach (Member member in members.Members)

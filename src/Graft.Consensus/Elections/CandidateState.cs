@@ -22,7 +22,8 @@ internal sealed class CandidateState
     internal VoteTally Tally { get; } = new();
 
     /// <summary>
-    /// Sequence number of the persist request that makes our own vote durable. The vote counts only after that request completes.
+    /// Sequence number of the persist request that makes our own vote durable. The vote counts only after that request
+    /// completes.
     /// </summary>
     internal ulong OwnVoteIn { get; set; }
 }

@@ -25,7 +25,10 @@ internal sealed class VoteTally
     /// <summary>Records a vote. Only a voter's first reply counts.</summary>
     internal void Record(NodeId voter, bool granted) => _votes.TryAdd(voter, granted);
 
-    /// <summary>Returns the outcome of the vote. Counts only the voters of <paramref name="membership"/>, separately for the incoming and outgoing halves of a joint configuration.</summary>
+    /// <summary>
+    /// Returns the outcome of the vote. Counts only the voters of <paramref name="membership"/>, separately for the
+    /// incoming and outgoing halves of a joint configuration.
+    /// </summary>
     internal QuorumOutcome Outcome(Membership membership)
     {
         // An empty half always wins. That is correct for the outgoing half, but an empty incoming half must never elect

@@ -4,7 +4,9 @@ namespace Graft.Consensus;
 /// Checks the invariants between two successive states of one core. Use one instance per incarnation.
 /// </summary>
 /// <remarks>
-/// Call <see cref="Check"/> after each input. The invariants are: monotonic term and commit index; one vote per term; one leader per term; leader append-only (thesis Figure 3.2); committed entries never change; and a node becomes leader only in the term in which it was a candidate.
+/// Call <see cref="Check"/> after each input. The invariants are: monotonic term and commit index; one vote per term;
+/// one leader per term; leader append-only (thesis Figure 3.2); committed entries never change; and a node becomes
+/// leader only in the term in which it was a candidate.
 /// </remarks>
 public sealed class StepInvariants
 {

@@ -2,7 +2,8 @@ namespace Graft.Consensus;
 
 /// <summary>The core's view of the log: its start, its end, and the term of every index in between.</summary>
 /// <remarks>
-/// The log is stored as runs of entries with the same term. Terms change rarely, so even millions of entries form only a few runs, and looking up a term needs no disk access.
+/// The log is stored as runs of entries with the same term. Terms change rarely, so even millions of entries form only
+/// a few runs, and looking up a term needs no disk access.
 /// <code>
 ///   base          runs                                last
 ///    |  compacted  |[first..]@t2 |[first..]@t5 | ...    |
@@ -24,7 +25,9 @@ public sealed class TermRuns
         Last = start;
     }
 
-    /// <summary>The last entry that compaction (or a snapshot) has covered; <see cref="EntryId.Zero"/> if none.</summary>
+    /// <summary>
+    /// The last entry that compaction (or a snapshot) has covered; <see cref="EntryId.Zero"/> if none.
+    /// </summary>
     public EntryId Base { get; private set; }
 
     /// <summary>The last entry, or the base if the log is empty.</summary>
@@ -184,7 +187,8 @@ public sealed class TermRuns
     }
 
     /// <summary>
-    /// Checks the invariants listed on <see cref="TermRuns"/>. Visits every run, so use this only in tests and the simulator.
+    /// Checks the invariants listed on <see cref="TermRuns"/>. Visits every run, so use this only in tests and the
+    /// simulator.
     /// </summary>
     public void CheckInvariants()
     {

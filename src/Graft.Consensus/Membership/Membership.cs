@@ -3,10 +3,13 @@ namespace Graft.Consensus;
 /// <summary>A cluster configuration (thesis §4): its voters, learners and departing members.</summary>
 /// <remarks>
 /// <para>
-/// During a change of voters, the configuration is joint and has two halves: outgoing (the old voters) and incoming (the new voters). Every quorum then needs a majority of both halves.
+/// During a change of voters, the configuration is joint and has two halves: outgoing (the old voters) and incoming
+/// (the new voters). Every quorum then needs a majority of both halves.
 /// </para>
 /// <para>
-/// Instances are immutable, and equal if their members and epoch are. The constructor checks these invariants: (1) members are unique and sorted by ID; (2) every <see cref="MemberRole.Leaving"/> member votes in the outgoing half; (3) no member is <see cref="MemberRole.Leaving"/> outside a change, which follows from (2).
+/// Instances are immutable, and equal if their members and epoch are. The constructor checks these invariants: (1)
+/// members are unique and sorted by ID; (2) every <see cref="MemberRole.Leaving"/> member votes in the outgoing half;
+/// (3) no member is <see cref="MemberRole.Leaving"/> outside a change, which follows from (2).
 /// </para>
 /// </remarks>
 public sealed class Membership : IEquatable<Membership>
@@ -90,7 +93,10 @@ public sealed class Membership : IEquatable<Membership>
         {
             if (i > 0 && sorted[i - 1].Id == sorted[i].Id)
             {
-                throw new ArgumentException($"Member {sorted[i].Id} is listed more than once. Members must be unique.", nameof(members));
+                throw new ArgumentException(
+                    $"Member {sorted[i].Id} is listed more than once. Members must be unique.",
+                    nameof(members)
+                );
             }
 
             if (sorted[i] is { Role: MemberRole.Leaving, VotesInOutgoing: false })

@@ -16,7 +16,8 @@ namespace Graft.Consensus;
 ///            1    bit 0: votes in the outgoing half; bit 1: witness; the others are zero
 /// </code>
 /// <para>
-/// The encoding is canonical, so nodes can compare configurations byte by byte. No checksum is included, because every enclosing format has one.
+/// The encoding is canonical, so nodes can compare configurations byte by byte. No checksum is included, because every
+/// enclosing format has one.
 /// </para>
 /// <para>
 /// The role numbers are defined by this table, not by <see cref="MemberRole"/>, so that reordering the enum cannot
@@ -49,7 +50,10 @@ public static class MembershipCodec
         int count = membership.Members.Length;
         return count <= MembersMax
             ? HeaderBytes + (HasEpoch(membership) ? EpochBytes : 0) + (count * MemberBytes)
-            : throw new ArgumentException($"The configuration has {count} members, but at most {MembersMax} can be encoded.", nameof(membership));
+            : throw new ArgumentException(
+                $"The configuration has {count} members, but at most {MembersMax} can be encoded.",
+                nameof(membership)
+            );
     }
 
     /// <summary>Encodes a configuration at the start of <paramref name="destination"/>.</summary>
@@ -104,7 +108,8 @@ public static class MembershipCodec
         {
             return Fail(
                 out error,
-                $"The membership has unsupported encoding version {source[0]}. This version of Graft supports versions up to {VersionWithEpoch}."
+                $"The membership has unsupported encoding version {source[0]}. "
+                    + $"This version of Graft supports versions up to {VersionWithEpoch}."
             );
         }
 
@@ -118,7 +123,11 @@ public static class MembershipCodec
 
         if (source.Length != headerBytes + (count * MemberBytes))
         {
-            return Fail(out error, $"A membership with {count} members must be {headerBytes + (count * MemberBytes)} bytes long, but was {source.Length}.");
+            return Fail(
+                out error,
+                $"A membership with {count} members must be {headerBytes + (count * MemberBytes)} bytes long, but "
+                    + $"was {source.Length}."
+            );
         }
 
         Epoch epoch =
@@ -127,7 +136,11 @@ public static class MembershipCodec
                 : Epoch.First;
         if (source[0] == VersionWithEpoch && (epoch.Number <= 1 || count == 0))
         {
-            return Fail(out error, $"The membership has an explicit epoch ({epoch}), which is valid only for a non-empty configuration after a recovery.");
+            return Fail(
+                out error,
+                $"The membership has an explicit epoch ({epoch}), which is valid only for a non-empty configuration "
+                    + "after a recovery."
+            );
         }
 
         var members = new Member[count];
@@ -141,7 +154,10 @@ public static class MembershipCodec
 
             if (i > 0 && members[i - 1].Id >= members[i].Id)
             {
-                return Fail(out error, $"Members must be unique and sorted by ID, but {members[i].Id} follows {members[i - 1].Id}.");
+                return Fail(
+                    out error,
+                    $"Members must be unique and sorted by ID, but {members[i].Id} follows {members[i - 1].Id}."
+                );
             }
         }
 
@@ -162,7 +178,10 @@ public static class MembershipCodec
         byte flags = bytes[9];
         if ((flags & ~(OutgoingFlag | WitnessFlag)) != 0)
         {
-            return Fail(out error, $"Member {id} has unknown flags: {flags.ToString("x2", CultureInfo.InvariantCulture)}.");
+            return Fail(
+                out error,
+                $"Member {id} has unknown flags: {flags.ToString("x2", CultureInfo.InvariantCulture)}."
+            );
         }
 
         member = new Member(

@@ -2,7 +2,8 @@ namespace Graft.Consensus;
 
 /// <summary>The configuration at the log's base, followed by those in the log, oldest first.</summary>
 /// <remarks>
-/// The effective configuration is a function of the log (thesis §4.1): the last one appended, committed or not. Nothing is cached separately, so the result stays correct after an append or a truncation.
+/// The effective configuration is a function of the log (thesis §4.1): the last one appended, committed or not. Nothing
+/// is cached separately, so the result stays correct after an append or a truncation.
 /// </remarks>
 internal sealed class MembershipLog
 {
@@ -13,7 +14,9 @@ internal sealed class MembershipLog
 
     public Membership Latest => _above.Count == 0 ? _base.Membership : _above[^1].Membership;
 
-    /// <summary>The log index of <see cref="Latest"/>. A membership change must specify this as the expected index.</summary>
+    /// <summary>
+    /// The log index of <see cref="Latest"/>. A membership change must specify this as the expected index.
+    /// </summary>
     public LogIndex LatestIndex => _above.Count == 0 ? _base.Index : _above[^1].Index;
 
     /// <summary>Returns the number of configurations above <paramref name="index"/>.</summary>

@@ -28,7 +28,10 @@ public enum MembershipRefusal : byte
     /// </summary>
     NoOwnTermCommit = 4,
 
-    /// <summary>The configuration has changed since the caller read it (compare-and-set). Read the current configuration and retry.</summary>
+    /// <summary>
+    /// The configuration has changed since the caller read it (compare-and-set). Read the current configuration and
+    /// retry.
+    /// </summary>
     IndexMismatch = 5,
 
     /// <summary>A leadership transfer is in progress. Retry on the next leader.</summary>
@@ -55,7 +58,9 @@ public enum MembershipRefusal : byte
     /// <summary>The node to demote is not a voter.</summary>
     NotVoter = 13,
 
-    /// <summary>The learner has not caught up in this term, so a quorum that needed this member could not commit.</summary>
+    /// <summary>
+    /// The learner has not caught up in this term, so a quorum that needed this member could not commit.
+    /// </summary>
     NotCaughtUp = 14,
 
     /// <summary>No voter that stores payloads would remain, so the cluster could never elect a leader again.</summary>

@@ -15,7 +15,9 @@ public enum MembershipVerb
     /// <summary>Promotes a caught-up learner to voter immediately.</summary>
     Promote,
 
-    /// <summary>Demotes a voter to learner. A learner still receives the log but does not count toward any quorum.</summary>
+    /// <summary>
+    /// Demotes a voter to learner. A learner still receives the log but does not count toward any quorum.
+    /// </summary>
     Demote,
 
     /// <summary>Removes the node.</summary>

@@ -1,18 +1,25 @@
 namespace Graft.Consensus;
 
-/// <summary>A Raft message between two cores. This is a value type, so sending and receiving allocate nothing.</summary>
+/// <summary>
+/// A Raft message between two cores. This is a value type, so sending and receiving allocate nothing.
+/// </summary>
 /// <remarks>
 /// <para>
-/// Every message specifies the receiver and the incarnations of both nodes, and takes effect only if the cluster, receiver and incarnations match. A reply identifies its request (<see cref="Sequence"/>, <see cref="Round"/>). Late replies to earlier attempts have caused a dozen bugs in other Raft implementations; here they are dropped in one place.
+/// Every message specifies the receiver and the incarnations of both nodes, and takes effect only if the cluster,
+/// receiver and incarnations match. A reply identifies its request (<see cref="Sequence"/>, <see cref="Round"/>). Late
+/// replies to earlier attempts have caused a dozen bugs in other Raft implementations; here they are dropped in one
+/// place.
 /// </para>
 /// <para>
-/// All entries in one append have the same term, so a log with many terms needs one pipelined message per term. In exchange, the consistency check only compares two runs of entries, and a message has a fixed size.
+/// All entries in one append have the same term, so a log with many terms needs one pipelined message per term. In
+/// exchange, the consistency check only compares two runs of entries, and a message has a fixed size.
 /// </para>
 /// <para>The fields used by each message kind:</para>
 /// <code>
 /// PreVote, RequestVote     Term (requested), Entry (the candidate's last), Sequence (campaign), Transfer
 /// PreVoteReply, ...Reply   Term, Granted, Reason, Sequence
-/// AppendEntries            Term, Entry (before the range), Last, EntriesTerm, Commit, Round, Sequence, Bytes, Membership
+/// AppendEntries            Term, Entry (before the range), Last, EntriesTerm, Commit, Round, Sequence, Bytes,
+/// Membership
 /// AppendEntriesReply       Term, Granted: Last (durable and matching), Commit (*), Transfer (halted);
 ///                          else Entry (hint), Last (rejected previous index); Round, Sequence
 /// Heartbeat                Term, Commit (capped at the receiver's match index), Round, Rest
@@ -49,7 +56,8 @@ public readonly record struct Message
     public required Incarnation FromIncarnation { get; init; }
 
     /// <summary>
-    /// The receiver's incarnation as known to the sender, or <see cref="Incarnation.Unknown"/> to address any incarnation.
+    /// The receiver's incarnation as known to the sender, or <see cref="Incarnation.Unknown"/> to address any
+    /// incarnation.
     /// </summary>
     public Incarnation ToIncarnation { get; init; }
 
@@ -77,7 +85,8 @@ public readonly record struct Message
     public ulong Sequence { get; init; }
 
     /// <summary>
-    /// The encoded size of the entries, or the byte limit if <see cref="HostClips"/> is set. In a snapshot reply, the bytes received.
+    /// The encoded size of the entries, or the byte limit if <see cref="HostClips"/> is set. In a snapshot reply, the
+    /// bytes received.
     /// </summary>
     public long Bytes { get; init; }
 

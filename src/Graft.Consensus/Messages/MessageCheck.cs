@@ -33,8 +33,8 @@ internal static class MessageCheck
             MessageKind.InstallSnapshot => IsSnapshot(m.Snapshot!, m),
             MessageKind.InstallSnapshotReply => IsValidPosition(m.Entry),
 
-            // Reads that haven't been sent to the leader yet have batch number zero, so a reply with sequence zero would
-            // match them.
+            // Reads that haven't been sent to the leader yet have batch number zero, so a reply with sequence zero
+            // would match them.
             MessageKind.ReadIndex or MessageKind.ReadIndexReply => m.Sequence > 0,
             MessageKind.None => false,
             _ => m.Kind < MessageKind.ReadIndex,

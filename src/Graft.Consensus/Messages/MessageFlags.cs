@@ -11,7 +11,11 @@ public enum MessageFlags : byte
     Granted = 1,
 
     /// <summary>
-    /// In a RequestVote: the previous leader asked the candidate to campaign, so voters ignore leader stickiness (thesis §3.10). This is safe because that leader revoked its lease first. In a TimeoutNow: the leader has stepped down, so the receiver campaigns even if the logs don't match. In a HeartbeatReply or a granted AppendEntriesReply: the follower's state machine has halted, so the follower should not be chosen as a transfer target.
+    /// In a RequestVote: the previous leader asked the candidate to campaign, so voters ignore leader stickiness
+    /// (thesis §3.10). This is safe because that leader revoked its lease first. In a TimeoutNow: the leader has
+    /// stepped down, so the receiver campaigns even if the logs don't match. In a HeartbeatReply or a granted
+    /// AppendEntriesReply: the follower's state machine has halted, so the follower should not be chosen as a transfer
+    /// target.
     /// </summary>
     Transfer = 2,
 

@@ -1,6 +1,8 @@
 namespace Graft.Consensus;
 
-/// <summary>The reason why a request was not granted. The reason informs the requester, and affects no safety rule.</summary>
+/// <summary>
+/// The reason why a request was not granted. The reason informs the requester, and affects no safety rule.
+/// </summary>
 public enum MessageReason : byte
 {
     /// <summary>The request was granted.</summary>
@@ -44,7 +46,8 @@ public enum MessageReason : byte
     Receiving,
 
     /// <summary>
-    /// Full entries were sent to a headers-only log, or the reverse, because the receiver used to be the other kind of member. The receiver needs a new ID and an empty disk.
+    /// Full entries were sent to a headers-only log, or the reverse, because the receiver used to be the other kind of
+    /// member. The receiver needs a new ID and an empty disk.
     /// </summary>
     OtherLogKind,
 }

@@ -17,8 +17,8 @@ internal static class MessageText
                 ? $"AppendEntriesReply match={m.Last}"
                 : $"AppendEntriesReply refused {m.Reason} prev={m.Last} hint={m.Hint}",
             MessageKind.Heartbeat => $"Heartbeat round={m.Round} commit={m.Commit}{(m.IsRest ? " rest" : "")}",
-            MessageKind.HeartbeatReply =>
-                $"HeartbeatReply round={m.Round}{(m.IsRest ? " rests" : "")}{(m.Reason == MessageReason.None ? "" : $" {m.Reason}")}",
+            MessageKind.HeartbeatReply => $"HeartbeatReply "
+                + $"round={m.Round}{(m.IsRest ? " rests" : "")}{(m.Reason == MessageReason.None ? "" : $" {m.Reason}")}",
             MessageKind.InstallSnapshot => $"InstallSnapshot {m.Snapshot?.Last}",
             MessageKind.InstallSnapshotReply => $"InstallSnapshotReply {m.Entry} {m.Reason} bytes={m.Bytes}",
             MessageKind.TimeoutNow => $"TimeoutNow last={m.Last}",

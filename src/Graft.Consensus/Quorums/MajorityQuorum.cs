@@ -2,7 +2,8 @@ namespace Graft.Consensus;
 
 /// <summary>A majority of a set of voters. Any two majorities share a voter (thesis §3.3).</summary>
 /// <remarks>
-/// The set includes the leader. Another Raft library left the leader out and computed a quorum of two for four voters, so two disjoint halves of a cluster could each commit. An empty set is always satisfied (<see cref="JointQuorum"/>).
+/// The set includes the leader. Another Raft library left the leader out and computed a quorum of two for four voters,
+/// so two disjoint halves of a cluster could each commit. An empty set is always satisfied (<see cref="JointQuorum"/>).
 /// </remarks>
 public readonly record struct MajorityQuorum
 {

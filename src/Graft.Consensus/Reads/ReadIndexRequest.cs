@@ -7,7 +7,8 @@ namespace Graft.Consensus;
 /// <param name="Level">The requested consistency level.</param>
 /// <param name="Deadline">When the read times out.</param>
 /// <param name="Stamp">
-/// On a leader, the heartbeat round that will confirm the read; on a follower, the number of the batch that contained the read. Zero if not yet assigned.
+/// On a leader, the heartbeat round that will confirm the read; on a follower, the number of the batch that contained
+/// the read. Zero if not yet assigned.
 /// </param>
 /// <param name="Index">On a leader, the read index, once the round is assigned.</param>
 internal readonly record struct ReadIndexRequest(

@@ -2,12 +2,16 @@ namespace Graft.Consensus;
 
 /// <summary>Determines whether a learner has caught up with the log (thesis §4.2.1).</summary>
 /// <remarks>
-/// Replication is divided into rounds. A round covers the entries that were in the log when the round started, and ends when the learner has applied those entries. If a round takes less than an election timeout, the learner is fast enough to complete a commit within that time as a voter, and to start serving within that time as leader. Progress from another term or incarnation doesn't count, so an instance lasts for one leadership only.
+/// Replication is divided into rounds. A round covers the entries that were in the log when the round started, and ends
+/// when the learner has applied those entries. If a round takes less than an election timeout, the learner is fast
+/// enough to complete a commit within that time as a voter, and to start serving within that time as leader. Progress
+/// from another term or incarnation doesn't count, so an instance lasts for one leadership only.
 /// </remarks>
 internal sealed class CatchUp
 {
     /// <summary>
-    /// The number of rounds after which a learner that hasn't caught up is reported as too slow. The learner is not removed automatically.
+    /// The number of rounds after which a learner that hasn't caught up is reported as too slow. The learner is not
+    /// removed automatically.
     /// </summary>
     public const int RoundsMax = 10;
 

@@ -30,7 +30,9 @@ public readonly record struct CopyShortage(LogIndex Above, int Copies, int Wante
             );
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{name}: the entries after index {Above} are stored in full on only {holders} instead of {Wanted}, because a witness stood in for an unavailable member. {failure}. If the remaining copies are lost, these entries cannot be recovered. Start or reconnect the missing member, or add a new one."
+            $"{name}: the entries after index {Above} are stored in full on only {holders} instead of {Wanted}, "
+                + $"because a witness stood in for an unavailable member. {failure}. If the remaining copies are "
+                + $"lost, these entries cannot be recovered. Start or reconnect the missing member, or add a new one."
         );
     }
 }

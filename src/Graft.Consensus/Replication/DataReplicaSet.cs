@@ -1,6 +1,8 @@
 namespace Graft.Consensus;
 
-/// <summary>Tracks the voters that store full entries, for the incoming or the outgoing half of a configuration.</summary>
+/// <summary>
+/// Tracks the voters that store full entries, for the incoming or the outgoing half of a configuration.
+/// </summary>
 /// <remarks>
 /// A witness can't become leader, and won't vote for a candidate whose log is shorter than its own. Every possible
 /// surviving majority must therefore include a voter with the payloads of the witness's entries, which takes one more

@@ -1,10 +1,14 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// Tracks whether a voter keeps up with the log. As long as the voter keeps up, commits wait for that voter's copy and no witness stands in.
+/// Tracks whether a voter keeps up with the log. As long as the voter keeps up, commits wait for that voter's copy and
+/// no witness stands in.
 /// </summary>
 /// <remarks>
-/// Replication is divided into rounds, as in <see cref="CatchUp"/>. A round ends when the voter replies and has the whole log as of the round's start. The voter keeps up while rounds take less than an election timeout. A voter that is silent, is fetching a snapshot or can't write completes no round. The timing decides only when a single copy is accepted, and has no effect on safety.
+/// Replication is divided into rounds, as in <see cref="CatchUp"/>. A round ends when the voter replies and has the
+/// whole log as of the round's start. The voter keeps up while rounds take less than an election timeout. A voter that
+/// is silent, is fetching a snapshot or can't write completes no round. The timing decides only when a single copy is
+/// accepted, and has no effect on safety.
 /// </remarks>
 internal sealed class FollowerLagTracker
 {
@@ -31,7 +35,8 @@ internal sealed class FollowerLagTracker
     }
 
     /// <summary>
-    /// Restarts the round's timer after a pause of this process. Allowed once per round, or repeated pauses would make us wait forever for an unreachable member.
+    /// Restarts the round's timer after a pause of this process. Allowed once per round, or repeated pauses would make
+    /// us wait forever for an unreachable member.
     /// </summary>
     internal void OnPause(Instant now)
     {

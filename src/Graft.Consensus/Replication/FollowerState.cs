@@ -30,7 +30,10 @@ internal sealed class FollowerState
     /// <summary>The newest heartbeat round among the accepted appends.</summary>
     internal ulong Round { get; set; }
 
-    /// <summary>When to notify the leader again that this follower is awake. <see cref="Instant.Never"/> once the leader has responded.</summary>
+    /// <summary>
+    /// When to notify the leader again that this follower is awake. <see cref="Instant.Never"/> once the leader has
+    /// responded.
+    /// </summary>
     internal Instant RepeatWakeUpAt { get; set; } = Instant.Never;
 
     /// <summary>Whether a TimeoutNow is pending: the node campaigns as soon as its whole log is durable.</summary>

@@ -25,7 +25,8 @@ internal sealed class Inflights
     public long Bytes => _bytesAdded - _bytesFreed;
 
     /// <summary>
-    /// The number of bytes that may still be sent. One message may exceed this limit, or an entry larger than the window could never be sent.
+    /// The number of bytes that may still be sent. One message may exceed this limit, or an entry larger than the
+    /// window could never be sent.
     /// </summary>
     public long BytesFree => Math.Max(0, _bytesMax - Bytes);
 

@@ -44,7 +44,8 @@ internal sealed class LeaderState
     internal Instant ExcusedContact { get; set; } = Instant.DistantPast;
 
     /// <summary>
-    /// When to send the commit index to followers that haven't received it with an append. Never if all followers are up to date.
+    /// When to send the commit index to followers that haven't received it with an append. Never if all followers are
+    /// up to date.
     /// </summary>
     internal Instant NoticeAt { get; set; } = Instant.Never;
 
@@ -68,7 +69,8 @@ internal sealed class LeaderState
     internal Instant BusyAt { get; set; }
 
     /// <summary>
-    /// The newest heartbeat round, if that round requested quiescence and there has been no activity since; otherwise 0.
+    /// The newest heartbeat round, if that round requested quiescence and there has been no activity since; otherwise
+    /// 0.
     /// </summary>
     internal ulong QuiesceRound { get; set; }
 
@@ -76,7 +78,8 @@ internal sealed class LeaderState
     internal bool HasJoining { get; set; }
 
     /// <summary>
-    /// The index of the newest configuration entry. Null once that entry is committed and the follow-up steps, such as leaving the joint phase, are done.
+    /// The index of the newest configuration entry. Null once that entry is committed and the follow-up steps, such as
+    /// leaving the joint phase, are done.
     /// </summary>
     internal LogIndex? OpenMembership { get; set; }
 

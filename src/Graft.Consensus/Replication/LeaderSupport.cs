@@ -7,7 +7,8 @@ internal sealed class LeaderSupport
     internal ulong ConfirmedRound { get; set; }
 
     /// <summary>
-    /// A lower bound on when the member last heard from this leader: the send time of the newest message that the member has replied to.
+    /// A lower bound on when the member last heard from this leader: the send time of the newest message that the
+    /// member has replied to.
     /// </summary>
     internal Instant FollowedAt { get; set; } = Instant.DistantPast;
 

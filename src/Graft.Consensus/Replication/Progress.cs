@@ -50,7 +50,8 @@ internal sealed class Progress
     internal LogIndex Next { get; set; }
 
     /// <summary>
-    /// The last index that the member is presumed to have: the log as of the start of this leadership, plus later acknowledgements in any incarnation, unless a rejection has shown otherwise. Used only for status.
+    /// The last index that the member is presumed to have: the log as of the start of this leadership, plus later
+    /// acknowledgements in any incarnation, unless a rejection has shown otherwise. Used only for status.
     /// </summary>
     internal LogIndex Held { get; private set; }
 
@@ -90,7 +91,8 @@ internal sealed class Progress
     internal ulong AcceptsRefusalsFrom { get; set; }
 
     /// <summary>
-    /// Sequence number of the append that the host must clip and hasn't reported yet, or zero. No further append is sent until the host reports.
+    /// Sequence number of the append that the host must clip and hasn't reported yet, or zero. No further append is
+    /// sent until the host reports.
     /// </summary>
     internal ulong AwaitsHostFor { get; set; }
 
@@ -166,7 +168,8 @@ internal sealed class Progress
 
         if (incarnation > Incarnation)
         {
-            // The member still has the entries that it acknowledged before restarting, or would report the loss. But resetting Match is always safe, and costs only one probe.
+            // The member still has the entries that it acknowledged before restarting, or would report the loss. But
+            // resetting Match is always safe, and costs only one probe.
             bool isFirst = Incarnation == Incarnation.Unknown;
             Incarnation = incarnation;
             if (!isFirst && !Planted.NewLifeKeepsMatch)

@@ -16,12 +16,15 @@ public enum ProgressState : byte
     Snapshot,
 
     /// <summary>
-    /// The follower rejected entries that it had acknowledged in the same incarnation. Until restarted, the follower doesn't count toward commits and gets no appends.
+    /// The follower rejected entries that it had acknowledged in the same incarnation. Until restarted, the follower
+    /// doesn't count toward commits and gets no appends.
     /// </summary>
     Suspect,
 
     /// <summary>
-    /// The follower's log is of the wrong <see cref="LogKind"/>: a former witness is now a full member, or the reverse. The follower doesn't count toward commits, is never promoted, and gets no appends until restarted. It needs a new ID and an empty disk.
+    /// The follower's log is of the wrong <see cref="LogKind"/>: a former witness is now a full member, or the reverse.
+    /// The follower doesn't count toward commits, is never promoted, and gets no appends until restarted. It needs a
+    /// new ID and an empty disk.
     /// </summary>
     Unfit,
 }

@@ -55,7 +55,10 @@ internal sealed class ProgressTracker
         );
     }
 
-    /// <summary>The highest index that a quorum has stored. Only voters count, and a joint configuration needs both halves (thesis §3.5, §4.3).</summary>
+    /// <summary>
+    /// The highest index that a quorum has stored. Only voters count, and a joint configuration needs both halves
+    /// (thesis §3.5, §4.3).
+    /// </summary>
     internal LogIndex Stored()
     {
         Span<ulong> incoming = stackalloc ulong[_incoming.Length];

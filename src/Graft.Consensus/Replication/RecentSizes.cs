@@ -2,7 +2,8 @@ namespace Graft.Consensus;
 
 /// <summary>The encoded sizes of a leader's newest entries, stored as a running total per index.</summary>
 /// <remarks>
-/// Any size, such as that of a message or of the uncommitted entries, is the difference of two totals, so no running counter can drift. Only the host knows the sizes of older entries, so the host clips those ranges itself.
+/// Any size, such as that of a message or of the uncommitted entries, is the difference of two totals, so no running
+/// counter can drift. Only the host knows the sizes of older entries, so the host clips those ranges itself.
 /// </remarks>
 internal sealed class RecentSizes
 {

@@ -2,7 +2,10 @@ namespace Graft.Consensus;
 
 /// <summary>Numbers the leader's heartbeat rounds and records their start times.</summary>
 /// <remarks>
-/// A reply to a round proves that the member still followed this leader after the round started. Numbers are never reused, so a reply can't confirm a read that began after the round (the cause of the stale reads in etcd#20418). The start time is the time of <em>sending</em>: a lease measured from the reply would outlast the follower's promise by the reply's latency.
+/// A reply to a round proves that the member still followed this leader after the round started. Numbers are never
+/// reused, so a reply can't confirm a read that began after the round (the cause of the stale reads in etcd#20418). The
+/// start time is the time of <em>sending</em>: a lease measured from the reply would outlast the follower's promise by
+/// the reply's latency.
 /// </remarks>
 internal sealed class Rounds
 {
@@ -10,7 +13,8 @@ internal sealed class Rounds
 
     private readonly Instant[] _startedAt = new Instant[64];
 
-    // Reads can start more rounds in one round trip than _startedAt holds. These sampled start times cover the Horizon at any rate.
+    // Reads can start more rounds in one round trip than _startedAt holds. These sampled start times cover the Horizon
+    // at any rate.
     private readonly (ulong Round, Instant At)[] _samples = new (ulong, Instant)[SamplesPerHorizon + 1];
     private int _newestSample;
 

@@ -1,7 +1,8 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// Tracks a node's apply progress, and whether the lag is so large that clients would have to wait if the node became leader.
+/// Tracks a node's apply progress, and whether the lag is so large that clients would have to wait if the node became
+/// leader.
 /// </summary>
 /// <remarks>
 /// Apply time varies widely between entries, so lag is measured in time, using rounds as in <see cref="CatchUp"/>. A
@@ -23,7 +24,10 @@ internal sealed class StateLag(bool isSuspect)
     /// </summary>
     internal LogIndex Applied { get; private set; } = new(ulong.MaxValue);
 
-    /// <summary>Whether the state machine is far behind: entries remain to be applied, and the current or previous round took at least an election timeout.</summary>
+    /// <summary>
+    /// Whether the state machine is far behind: entries remain to be applied, and the current or previous round took at
+    /// least an election timeout.
+    /// </summary>
     internal bool IsFar(Instant now, TimeSpan electionTimeout) =>
         _isBehind && (_isSlow || now - _since >= electionTimeout);
 

@@ -22,7 +22,8 @@ public enum TransferRefusal : byte
     AlreadyLeader,
 
     /// <summary>
-    /// No suitable successor was found. Either the leader is the only eligible voter, or the target (without a target, the best candidate) has not responded recently or has a state machine that is halted or far behind.
+    /// No suitable successor was found. Either the leader is the only eligible voter, or the target (without a target,
+    /// the best candidate) has not responded recently or has a state machine that is halted or far behind.
     /// </summary>
     NobodyEligible,
 }

@@ -17,7 +17,10 @@ public enum TransferOutcome : byte
     /// <summary>The target is now the leader.</summary>
     Succeeded,
 
-    /// <summary>The deadline passed. This node is still the leader and accepts writes again, unless it started the transfer because of a stalled disk, in which case it has stepped down.</summary>
+    /// <summary>
+    /// The deadline passed. This node is still the leader and accepts writes again, unless it started the transfer
+    /// because of a stalled disk, in which case it has stepped down.
+    /// </summary>
     TimedOut,
 
     /// <summary>This node stepped down, and a node other than the target became leader.</summary>

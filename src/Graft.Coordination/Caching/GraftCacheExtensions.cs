@@ -11,8 +11,8 @@ namespace Graft.Coordination;
 public static class GraftCacheExtensions
 {
     /// <summary>
-    /// Adds an <see cref="IDistributedCache"/> that all nodes share. Session state and <c>HybridCache</c> then use it
-    /// too.
+    /// Adds an <see cref="IDistributedCache"/> that all nodes share. Session state and <c>HybridCache</c> then use this
+    /// cache too.
     /// </summary>
     /// <param name="services">The service collection.</param>
     /// <param name="configure">Configures the cache's size and read consistency.</param>

@@ -23,8 +23,8 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
     /// <param name="options">The cache options.</param>
     /// <param name="logger">Receives warnings.</param>
     /// <param name="lifetime">
-    /// The host's lifetime, or null without a host. It is needed because a host stops its node before disposing the
-    /// cache.
+    /// The host's lifetime, or null without a host. Pending refreshes are sent when the host begins to stop, because
+    /// the node stops before the cache is disposed.
     /// </param>
     internal GraftDistributedCache(
         GraftCoordination coordination,
@@ -39,7 +39,7 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         _store = new MapStore(coordination, $"$cache/{options.Name}", limits);
         _uses = new SlidingExpirationBatcher(_store, logger);
         (_consistency, _flushesAtDispose) = (options.Consistency, lifetime is null);
-        lifetime?.ApplicationStopping.Register(() => SyncOverAsync.Wait(FlushUsesAsync));
+        lifetime?.ApplicationStopping.Register(() => SyncOverAsync.Wait(FlushRefreshesAsync));
     }
 
     public byte[]? Get(string key) => SyncOverAsync.Wait(() => GetAsync(key, CancellationToken.None));
@@ -105,10 +105,10 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
     }
 
     /// <summary>Sends the pending refreshes at shutdown, while the cluster is still reachable.</summary>
-    internal async Task FlushUsesAsync()
+    internal async Task FlushRefreshesAsync()
     {
-        using var late = new CancellationTokenSource(StopTimeout, _store.Time);
-        await _uses.SendAllAsync(late.Token);
+        using var timeout = new CancellationTokenSource(StopTimeout, _store.Time);
+        await _uses.SendAllAsync(timeout.Token);
     }
 
     public async ValueTask DisposeAsync()
@@ -116,7 +116,7 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         await _uses.DisposeAsync();
         if (_flushesAtDispose)
         {
-            await FlushUsesAsync();
+            await FlushRefreshesAsync();
         }
     }
 
@@ -167,13 +167,13 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
 #pragma warning restore CA2208, MA0015
         }
 
-        var life = new EntryTtl(
+        var ttl = new EntryTtl(
             options.AbsoluteExpirationRelativeToNow?.Ticks ?? 0,
             options.AbsoluteExpirationRelativeToNow is null ? options.AbsoluteExpiration?.UtcTicks ?? 0 : 0,
             options.SlidingExpiration?.Ticks ?? 0
         );
         var write = new MapWrite();
-        write.Set(key, value.Span, life, null);
+        write.Set(key, value.Span, ttl, null);
         await _store.WriteAsync(write, token);
     }
 }

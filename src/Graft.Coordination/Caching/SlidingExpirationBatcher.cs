@@ -5,11 +5,11 @@ namespace Graft.Coordination;
 
 /// <summary>
 /// Batches the refreshes of entries with a sliding expiration, so that a read costs no write. Each refresh is sent
-/// before its entry would expire.
+/// before the entry would expire.
 /// </summary>
 /// <remarks>
-/// A refresh includes the time of the access, so the entry expires as if it had been refreshed immediately. If this
-/// process crashes first, entries expire up to a quarter of their sliding time early.
+/// A refresh includes the time of the access, so batching doesn't change when the entry expires. If this process
+/// crashes first, entries expire up to a quarter of their sliding time early.
 /// </remarks>
 internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
 {
@@ -63,14 +63,14 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        Task telling;
+        Task sending;
         lock (_gate)
         {
-            (_isDisposed, telling) = (true, _sending);
+            (_isDisposed, sending) = (true, _sending);
         }
 
         await _timer.DisposeAsync();
-        await telling;
+        await sending;
     }
 
     // Rounds the due time up to a multiple of a power of two, so that entries with similar times share a batch.
@@ -106,7 +106,7 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
         // Continue outside the caller's lock.
         await Task.Yield();
         TimeSpan begun = Now;
-        bool isTold = await SendAsync(use => use.Due <= begun, CancellationToken.None);
+        bool wasSent = await SendAsync(use => use.Due <= begun, CancellationToken.None);
         TimeSpan now = Now;
         lock (_gate)
         {
@@ -114,7 +114,7 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
             if (_uses.Count > 0)
             {
                 TimeSpan due = _uses.Values.Min(static use => use.Due);
-                WakeAt_NeedsLock(isTold || due > now + RetryPause ? due : now + RetryPause, now);
+                WakeAt_NeedsLock(wasSent || due > now + RetryPause ? due : now + RetryPause, now);
             }
         }
     }
@@ -134,9 +134,9 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
         }
 
         KeyValuePair<string, Use>[] inTime = [.. due.Where(row => now - row.Value.At < row.Value.Sliding)];
-        for (int told = 0; told < inTime.Length; told += MapRefresh.KeysMax)
+        for (int sent = 0; sent < inTime.Length; sent += MapRefresh.KeysMax)
         {
-            var left = new ArraySegment<KeyValuePair<string, Use>>(inTime, told, inTime.Length - told);
+            var left = new ArraySegment<KeyValuePair<string, Use>>(inTime, sent, inTime.Length - sent);
             try
             {
                 await _store.RefreshAsync(
@@ -146,7 +146,7 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
             }
             catch (Exception failure) when (failure is GraftException or OperationCanceledException)
             {
-                Log.NotTold(_logger, left.Count, failure.Message);
+                Log.RefreshFailed(_logger, left.Count, failure.Message);
                 lock (_gate)
                 {
                     foreach ((string key, Use use) in left)
@@ -172,8 +172,8 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
         [LoggerMessage(
             1504,
             LogLevel.Warning,
-            "The nodes couldn't be told that {Count} cached entries were used, so these may go too early. {Reason}"
+            "Failed to refresh the sliding expiration of {Count} cache entries, so they may expire early. {Reason}"
         )]
-        internal static partial void NotTold(ILogger logger, int count, string reason);
+        internal static partial void RefreshFailed(ILogger logger, int count, string reason);
     }
 }

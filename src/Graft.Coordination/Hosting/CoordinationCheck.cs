@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Warns an external client if its cluster does not host the coordination primitives, like one run by <c>graft
-/// start</c>. Calls only wait in that case, because the nodes may be upgraded to host them later.
+/// Warns an external client if the cluster does not host the coordination primitives, as is the case with <c>graft
+/// start</c>. Calls then wait instead of failing, because the nodes may be upgraded to host the primitives later.
 /// </summary>
 internal sealed partial class CoordinationCheck(
     GraftClient blocks,
@@ -18,35 +18,35 @@ internal sealed partial class CoordinationCheck(
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Completes once the cluster has responded, with or without the coordination group.</summary>
-    internal async Task RunAsync(CancellationToken over)
+    internal async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
             await using var data = new GraftClient(options with { Group = GraftNode.DefaultGroup }, seams);
-            while (!await RespondsAsync(blocks, over))
+            while (!await RespondsAsync(blocks, cancellationToken))
             {
-                if (await RespondsAsync(data, over))
+                if (await RespondsAsync(data, cancellationToken))
                 {
-                    Log.NoBlocks(logger, string.Join(", ", options.Seeds));
+                    Log.CoordinationNotHosted(logger, string.Join(", ", options.Seeds));
                     return;
                 }
             }
         }
-        catch (OperationCanceledException) when (over.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The host is stopping.
         }
         catch (RejectedException)
         {
-            // Wrong cluster or invalid credentials. Each call reports that itself.
+            // Wrong cluster or invalid credentials. Each call reports the same error to the application.
         }
     }
 
-    private static async Task<bool> RespondsAsync(GraftClient client, CancellationToken over)
+    private static async Task<bool> RespondsAsync(GraftClient client, CancellationToken cancellationToken)
     {
         try
         {
-            await client.DescribeAsync(ProbeTimeout, over);
+            await client.DescribeAsync(ProbeTimeout, cancellationToken);
             return true;
         }
         catch (ReadFailedException)
@@ -60,10 +60,11 @@ internal sealed partial class CoordinationCheck(
         [LoggerMessage(
             2008,
             LogLevel.Warning,
-            "The cluster at {Addresses} has no locks, dictionaries or schedules, so calls of them wait. "
-                + "AddGraftCoordination needs the address of a .NET program that calls AddGraft and AddGraftLocks, or "
-                + "another block. The nodes of graft start have none."
+            "The cluster at {Addresses} does not host locks, dictionaries or schedules, so calls to them will wait. "
+                + "AddGraftCoordination must be given the address of a .NET application that calls AddGraft and "
+                + "registers a coordination primitive, such as with AddGraftLocks. "
+                + "Nodes run by graft start do not host coordination primitives."
         )]
-        internal static partial void NoBlocks(ILogger logger, string addresses);
+        internal static partial void CoordinationNotHosted(ILogger logger, string addresses);
     }
 }

@@ -12,6 +12,7 @@ internal static class CoordinationGroup
     /// <summary>Creates the group's state machine.</summary>
     internal static CoordinationMachine NewMachine() => new(NewParts);
 
-    // Every node hosts all parts, even those that its application doesn't use, because other nodes' applications may.
+    // Every node hosts all parts, even those that the local application doesn't use, because applications on other
+    // nodes may use them.
     private static ImmutableArray<ICoordinationPart> NewParts() => [new LockPart(), new MapPart(), new SchedulePart()];
 }

@@ -3,7 +3,8 @@ using Microsoft.Extensions.Hosting;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Starts a node's background work for the coordination group, even if its own application hasn't used a primitive yet.
+/// Starts a node's background work for the coordination group, even if the local application hasn't used a primitive
+/// yet.
 /// </summary>
 internal sealed class CoordinationService(GraftCoordination coordination) : IHostedService
 {

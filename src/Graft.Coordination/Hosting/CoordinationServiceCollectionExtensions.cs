@@ -73,8 +73,8 @@ public static class CoordinationServiceCollectionExtensions
     {
         HostedNode node = provider.GetService<HostedNode>()
             ?? throw new InvalidOperationException(
-                "Graft has no cluster to use here. Call AddGraft(section) if this program is a node, and "
-                    + "AddGraftCoordination(addresses) if it isn't."
+                "No Graft cluster is configured. Call AddGraft(section) to run this application as a node, or "
+                    + "AddGraftCoordination(addresses) to connect to an existing cluster."
             );
         return new GraftCoordination(node.StartedAsync, node.UntilUpAsync, SuspendAwareTime.Instance);
     }

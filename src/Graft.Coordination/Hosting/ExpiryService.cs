@@ -3,8 +3,8 @@ using Graft.Network;
 namespace Graft.Coordination;
 
 /// <summary>
-/// A member's background work for the coordination group. As leader, it writes an entry whenever a deadline passes,
-/// because log time advances only with writes. It also expires the leases of dead lock holders.
+/// A member's background work for the coordination group. On the leader, this service writes an entry whenever a
+/// deadline passes, because log time advances only with writes. It also expires the leases of dead lock holders.
 /// </summary>
 /// <param name="group">The group on this node.</param>
 /// <param name="time">The node's clock.</param>
@@ -20,7 +20,7 @@ internal sealed class ExpiryService(GraftGroup group, TimeProvider time)
 
     private static readonly TimeSpan EarlyMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>Runs until it is cancelled or the group stops on this node.</summary>
+    /// <summary>Runs until canceled, or until the group stops on this node.</summary>
     internal async Task RunAsync(CancellationToken ended)
     {
         Task leases = new LeaseWatch(group, time).RunAsync(ended);
@@ -63,7 +63,7 @@ internal sealed class ExpiryService(GraftGroup group, TimeProvider time)
                 );
                 return found!;
             }
-            catch (GraftException late) when (late is ReadFailedException or OverloadedException)
+            catch (GraftException exception) when (exception is ReadFailedException or OverloadedException)
             {
                 // The state machine is being restored, has halted at a command from a newer version, or has a backlog
                 // of reads.

@@ -23,18 +23,18 @@ public sealed class GraftCoordination : IAsyncDisposable
     private readonly CancellationTokenSource _ended = new();
 #pragma warning restore CA2213
 
-    private readonly Func<Task> _keep = static () => Task.CompletedTask;
+    private readonly Func<Task> _startUpkeep = static () => Task.CompletedTask;
     private Task? _upkeep;
 
     /// <param name="caller">Sends commands and queries to the group.</param>
     /// <param name="time">The clock for timeouts and leases.</param>
     internal GraftCoordination(ICoordinationCaller caller, TimeProvider time) => (Caller, Time) = (caller, time);
 
-    private GraftCoordination(GraftClient client, TimeProvider time, Func<CancellationToken, Task> look)
+    private GraftCoordination(GraftClient client, TimeProvider time, Func<CancellationToken, Task> check)
         : this(new ClientCaller(client), time)
     {
         _client = client;
-        _keep = () => look(_ended.Token);
+        _startUpkeep = () => check(_ended.Token);
     }
 
     /// <summary>Creates an instance for a node.</summary>
@@ -51,7 +51,7 @@ public sealed class GraftCoordination : IAsyncDisposable
         Member = new MemberCaller(untilUp);
         Caller = Member;
         Work = new WorkPlacement(Member, time);
-        _keep = () => RunUpkeepAsync(Member, started);
+        _startUpkeep = () => RunUpkeepAsync(Member, started);
     }
 
     /// <summary>Sends commands and queries to the group.</summary>
@@ -65,19 +65,23 @@ public sealed class GraftCoordination : IAsyncDisposable
     /// </summary>
     internal WorkPlacement? Work { get; }
 
-    /// <summary>The clock for timeouts and leases. It keeps running while the machine is suspended.</summary>
+    /// <summary>The clock for timeouts and leases, which keeps running while the machine is suspended.</summary>
     internal TimeProvider Time { get; }
 
-    /// <summary>Creates an instance for an application that is not a node. It connects on the first call.</summary>
+    /// <summary>
+    /// Creates an instance for an application that is not a node. The connection is opened on the first call.
+    /// </summary>
     /// <param name="options">
     /// The node addresses, and the credential if required. <see cref="ClientOptions.Group"/> is ignored.
     /// </param>
     /// <param name="seams">The client's environment, such as TLS, or null for the defaults.</param>
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     public static GraftCoordination Connect(ClientOptions options, ClientSeams? seams = null) =>
         Connect(options, seams, logger: null);
 
-    /// <summary>Creates an instance for an application that is not a node. It connects on the first call.</summary>
+    /// <summary>
+    /// Creates an instance for an application that is not a node. The connection is opened on the first call.
+    /// </summary>
     /// <param name="addresses">
     /// At least one node address, as <c>host:port</c>. The other nodes are discovered automatically.
     /// </param>
@@ -99,7 +103,7 @@ public sealed class GraftCoordination : IAsyncDisposable
     /// Creates an instance for an application that starts its node with <c>GraftNode.StartAsync</c>. One instance per
     /// node is enough.
     /// </summary>
-    /// <param name="node">The node. Its coordination state machine must come from <see cref="MachineOf"/>.</param>
+    /// <param name="node">The node, whose coordination state machine must come from <see cref="MachineOf"/>.</param>
     /// <param name="time">The clock for timeouts and leases, or null for the system clock.</param>
     public static GraftCoordination Of(GraftNode node, TimeProvider? time = null)
     {
@@ -136,10 +140,10 @@ public sealed class GraftCoordination : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         TimeProvider time = seams?.Time ?? SuspendAwareTime.Instance;
         var client = new GraftClient(options with { Group = CoordinationGroup.Id }, seams);
-        Func<CancellationToken, Task> look = logger is null
+        Func<CancellationToken, Task> check = logger is null
             ? static _ => Task.CompletedTask
             : new CoordinationCheck(client, options, seams, logger).RunAsync;
-        return new GraftCoordination(client, time, look);
+        return new GraftCoordination(client, time, check);
     }
 
     /// <exception cref="ArgumentException">An address is invalid.</exception>
@@ -151,7 +155,7 @@ public sealed class GraftCoordination : IAsyncDisposable
     }
 
     /// <summary>Starts the background work. Called once.</summary>
-    internal void Begin() => _upkeep = _keep();
+    internal void Begin() => _upkeep = _startUpkeep();
 
     // A separate method, because in an async one the analyzers demand CancelAsync, which leaves the scheduling context.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
@@ -173,10 +177,10 @@ public sealed class GraftCoordination : IAsyncDisposable
             try
             {
                 var upkeep = new ExpiryService(await member.FindAsync(_ended.Token), Time);
-                using var over = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
-                Task work = Work!.RunAsync(over.Token);
+                using var workCancellation = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
+                Task work = Work!.RunAsync(workCancellation.Token);
                 await upkeep.RunAsync(_ended.Token);
-                Cancel(over);
+                Cancel(workCancellation);
                 await work;
                 return;
             }
@@ -184,7 +188,8 @@ public sealed class GraftCoordination : IAsyncDisposable
             {
                 return;
             }
-            catch (RejectedException over) when (over.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
+            catch (RejectedException exception)
+                when (exception.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
             {
                 return;
             }

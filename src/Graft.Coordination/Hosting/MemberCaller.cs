@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Coordination;
 
-/// <summary>Calls the coordination group from a node that is a member of it.</summary>
+/// <summary>Calls the coordination group from one of the group's members.</summary>
 /// <param name="untilUp">Waits until the node has started.</param>
 internal sealed class MemberCaller(Func<CancellationToken, ValueTask<GraftNode>> untilUp) : ICoordinationCaller
 {

@@ -8,9 +8,10 @@ namespace Graft.Coordination;
 /// be running a different application, such as a web server among workers, or an older release during an upgrade.
 /// </summary>
 /// <remarks>
-/// Each node publishes the work that its application has. A node whose set is a strict superset of the leader's has
-/// leadership transferred to itself. Leadership therefore moves in one direction only, towards the most work. If two
-/// applications each have work that the other lacks, nothing is transferred, and the follower logs a warning.
+/// Each node publishes the set of work that its application registers. A node whose set is a strict superset of the
+/// leader's requests a leadership transfer to itself. Leadership therefore moves in one direction only, toward the most
+/// work. If two applications each have work that the other lacks, nothing is transferred, and the follower logs a
+/// warning.
 /// </remarks>
 /// <param name="member">Calls the group.</param>
 /// <param name="time">The clock.</param>
@@ -21,7 +22,7 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    // The time that a new leader, or an application that has just started, gets to publish its work.
+    // How long a new leader, or an application that has just started, has to publish the registered work.
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(15);
 
     private static readonly MapLimits Limits = new(10_000, 16 << 20, Evicts: true);
@@ -33,17 +34,17 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
     private (NodeId Leader, long Since, bool IsSaid) _seen;
 
     /// <summary>Registers work that this application has.</summary>
-    /// <param name="work">The name of the work, which is the same in all applications that have it.</param>
-    /// <param name="tell">Called with the reason if no node runs the work.</param>
-    internal void Add(string work, Action<string> tell)
+    /// <param name="work">The name of the work, which must be the same in every application.</param>
+    /// <param name="onIdle">Called with the reason if no node runs the work.</param>
+    internal void Add(string work, Action<string> onIdle)
     {
         lock (_gate)
         {
-            _mine[work] = tell;
+            _mine[work] = onIdle;
         }
     }
 
-    /// <summary>Runs until it is cancelled.</summary>
+    /// <summary>Runs until canceled.</summary>
     internal async Task RunAsync(CancellationToken ended)
     {
         try
@@ -60,9 +61,9 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
         }
     }
 
-    private static HashSet<string> Read(ReadOnlyMemory<byte> answer)
+    private static HashSet<string> Read(ReadOnlyMemory<byte> result)
     {
-        var reader = new FieldReader(answer.Span);
+        var reader = new FieldReader(result.Span);
         if (reader.Byte() == MapQueries.End)
         {
             return [];
@@ -146,29 +147,35 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
             return;
         }
 
-        string why = $"{leader} leads, whose program has other work that this one lacks. Give all nodes the same work.";
+        string reason =
+            $"The application on the leader, {leader}, does not register this work, and registers other work that "
+            + "this node lacks. Register the same work on all nodes.";
         if (hasAll)
         {
             try
             {
-                TransferResult handed = await group.TransferLeadershipAsync(me, default, ended);
-                if (handed.Outcome == TransferOutcome.Succeeded)
+                TransferResult transfer = await group.TransferLeadershipAsync(me, default, ended);
+                if (transfer.Outcome == TransferOutcome.Succeeded)
                 {
                     return;
                 }
 
-                why = $"{leader} leads, whose program lacks it, and this node can't lead: {handed}.";
+                reason =
+                    $"The application on the leader, {leader}, does not register this work, and leadership could "
+                    + $"not be transferred to this node ({transfer}).";
             }
-            catch (RejectedException refused)
+            catch (RejectedException exception)
             {
-                why = $"{leader} leads, whose program lacks it, and this node can't lead: {refused.Message}";
+                reason =
+                    $"The application on the leader, {leader}, does not register this work, and leadership could "
+                    + $"not be transferred to this node: {exception.Message}";
             }
         }
 
         if (!_seen.IsSaid)
         {
             _seen.IsSaid = true;
-            Array.ForEach(missing, work => work.Value(why));
+            Array.ForEach(missing, work => work.Value(reason));
         }
     }
 

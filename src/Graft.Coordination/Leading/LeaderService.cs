@@ -14,7 +14,9 @@ namespace Graft.Coordination;
 /// </remarks>
 public abstract class LeaderService
 {
-    /// <summary>The names of this service's work, which are the same in all applications that have it.</summary>
+    /// <summary>
+    /// The names of this service's work, which are the same in every application that registers the service.
+    /// </summary>
     internal virtual IEnumerable<string> Work => [GetType().FullName!];
 
     /// <summary>Waits at host shutdown for any work that outlives <see cref="ExecuteAsync"/>.</summary>
@@ -24,10 +26,10 @@ public abstract class LeaderService
     /// Runs the service. Called each time this node becomes leader, and never concurrently with itself.
     /// </summary>
     /// <remarks>
-    /// If this method returns, it is not called again until leadership changes. If it throws, the exception is logged
-    /// and the method is restarted on this node, with a delay that doubles from one second up to one minute. The host
-    /// keeps running, because it is also a node: if every leader exited on the same exception, the cluster would lose
-    /// its nodes one by one.
+    /// If this method returns, it is not called again until leadership changes. If the method throws, the exception is
+    /// logged and the method is restarted on this node, with a delay that doubles from one second up to one minute. The
+    /// host keeps running, because the host is also a node: if every leader exited on the same exception, the cluster
+    /// would lose one node after another.
     /// </remarks>
     /// <param name="term">Contains the fencing token for all external changes made by this call.</param>
     /// <param name="ended">

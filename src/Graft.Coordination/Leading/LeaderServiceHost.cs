@@ -8,13 +8,13 @@ namespace Graft.Coordination;
 /// On an exception, .NET's <c>BackgroundService</c> either stops the host, or ignores the exception and never restarts
 /// the work (<c>HostOptions.BackgroundServiceExceptionBehavior</c>). Neither suits a cluster node.
 /// </remarks>
-/// <typeparam name="T">The service type. <c>AddHostedService</c> uses it to detect duplicate registrations.</typeparam>
+/// <typeparam name="T">The service type, by which <c>AddHostedService</c> detects duplicate registrations.</typeparam>
 internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination coordination, ILogger<T> logger)
     : IHostedService,
         IDisposable
     where T : LeaderService
 {
-    private const string LeadsNoMore = "This node doesn't lead any more, or stops.";
+    private const string LeadershipEnded = "This node lost leadership or is shutting down.";
 
     private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(1);
@@ -27,12 +27,12 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
     {
         MemberCaller member = coordination.Member
             ?? throw new InvalidOperationException(
-                $"{_name} runs where the cluster's leader is, and this program is no node: call AddGraft(section) in "
-                    + "place of AddGraftCoordination, or take a lock of IGraftLocks for the work."
+                $"{_name} runs on the cluster's leader, but this application is not a node. Call AddGraft(section) "
+                    + "instead of AddGraftCoordination, or protect the work with a lock from IGraftLocks."
             );
         foreach (string work in service.Work)
         {
-            coordination.Work!.Add(work, why => Log.Idle(logger, work, why));
+            coordination.Work!.Add(work, reason => Log.Idle(logger, work, reason));
         }
 
         _running = RunAsync(member);
@@ -71,13 +71,13 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
         {
             // The host is stopping.
         }
-        catch (RejectedException over) when (over.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
+        catch (RejectedException exception) when (exception.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
         {
             // The node has stopped or failed to start. The host reports the reason.
         }
     }
 
-    /// <summary>Waits until this node is leader, and runs the service until it loses leadership.</summary>
+    /// <summary>Waits until this node is leader, and runs the service until leadership is lost.</summary>
     private async Task LeadAsync(MemberCaller member)
     {
         CancellationToken leading;
@@ -87,8 +87,8 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
             group = await member.FindAsync(_stop.Token);
             leading = await group.LeadAsync(_stop.Token);
         }
-        catch (GraftException late)
-            when (late is not RejectedException { Reason: RejectReason.Stopping or RejectReason.NoSuchGroup })
+        catch (GraftException exception)
+            when (exception is not RejectedException { Reason: RejectReason.Stopping or RejectReason.NoSuchGroup })
         {
             // The node is joining, or the cluster has no leader yet.
             await Task.Delay(PauseMin, coordination.Time, _stop.Token);
@@ -129,7 +129,7 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
             );
             term = new LeaderTerm(CoordinationMachine.ReadFence(entry.Answer.Span));
         }
-        catch (Exception refused) when (refused is GraftException or OperationCanceledException)
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {
             // We lost leadership, or no quorum responded in time.
             return ended.IsCancellationRequested;
@@ -139,15 +139,19 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
         try
         {
             await service.ExecuteAsync(term, ended);
-            Log.Ended(logger, _name, ended.IsCancellationRequested ? LeadsNoMore : "Its work is done.");
+            Log.Ended(
+                logger,
+                _name,
+                ended.IsCancellationRequested ? LeadershipEnded : "The service completed its work."
+            );
             return true;
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
-            Log.Ended(logger, _name, LeadsNoMore);
+            Log.Ended(logger, _name, LeadershipEnded);
             return true;
         }
-#pragma warning disable CA1031 // Application code may throw anything, and we log it.
+#pragma warning disable CA1031 // Application code may throw anything. The exception is logged.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -158,20 +162,16 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
 
     private static partial class Log
     {
-        [LoggerMessage(
-            2001,
-            LogLevel.Information,
-            "{Service} runs on this node from here on, with the fencing number {Fence}."
-        )]
+        [LoggerMessage(2001, LogLevel.Information, "{Service} started on this node with fencing token {Fence}.")]
         internal static partial void Began(ILogger logger, string service, long fence);
 
-        [LoggerMessage(2002, LogLevel.Information, "{Service} has ended on this node. {Why}")]
+        [LoggerMessage(2002, LogLevel.Information, "{Service} stopped on this node. {Why}")]
         internal static partial void Ended(ILogger logger, string service, string why);
 
-        [LoggerMessage(2003, LogLevel.Error, "{Service} has failed, and begins again soon.")]
+        [LoggerMessage(2003, LogLevel.Error, "{Service} failed and will be restarted after a delay.")]
         internal static partial void Failed(ILogger logger, string service, Exception failure);
 
-        [LoggerMessage(2005, LogLevel.Warning, "{Work} runs on no node. {Why}")]
+        [LoggerMessage(2005, LogLevel.Warning, "{Work} is not running on any node. {Why}")]
         internal static partial void Idle(ILogger logger, string work, string why);
     }
 }

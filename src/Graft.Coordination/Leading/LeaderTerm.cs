@@ -6,8 +6,8 @@ public sealed class LeaderTerm
     internal LeaderTerm(FencingNumber fence) => Fence = fence;
 
     /// <summary>
-    /// The fencing token, which is higher than that of every earlier run on any node. Send it with each change to a
-    /// database, queue or other system, and have that system reject older tokens.
+    /// The fencing token, which is higher than that of every earlier run on any node. Send the token with each change
+    /// to a database, queue or other system, and have that system reject older tokens.
     /// </summary>
     public FencingNumber Fence { get; }
 }

@@ -1,16 +1,17 @@
 namespace Graft.Coordination;
 
-/// <summary>A distributed lock or semaphore slot that this process holds. Dispose it to release it.</summary>
+/// <summary>A distributed lock or semaphore slot that this process holds until the object is disposed.</summary>
 /// <remarks>
 /// <para>
-/// Cancel the protected work with <see cref="Lost"/>, which fires when the cluster hasn't confirmed this process for a
-/// whole lease. The process measures the lease on its monotonic clock, including suspended time, from when it
-/// <em>sent</em> the last confirmed renewal. The cluster waits 5% longer, from when it <em>received</em> that renewal.
-/// The token is therefore cancelled before another process can acquire the lock, unless this process or its machine is
-/// paused. In that case it is cancelled within a second of resuming, and <see cref="IsHeld"/> is false immediately.
+/// Cancel the protected work with <see cref="Lost"/>, which fires when the cluster hasn't acknowledged a renewal for a
+/// whole lease. The process measures the lease on a monotonic clock, including suspended time, from when the last
+/// acknowledged renewal was <em>sent</em>. The cluster waits 5% longer, from when that renewal was <em>received</em>.
+/// The token is therefore canceled before another process can acquire the lock, unless this process or the machine is
+/// paused. In that case the token is canceled within a second of resuming, and <see cref="IsHeld"/> is false
+/// immediately.
 /// </para>
 /// <para>
-/// To be safe during pauses, send <see cref="Fence"/> with every change, and check it where the data is stored.
+/// To be safe during pauses, send <see cref="Fence"/> with every change, and have the data store check the token.
 /// </para>
 /// </remarks>
 public sealed class GraftLock : IAsyncDisposable
@@ -42,18 +43,18 @@ public sealed class GraftLock : IAsyncDisposable
     public int Place { get; }
 
     /// <summary>
-    /// Cancelled when the lock is lost, but not when it is released. Callbacks run on the thread pool.
+    /// Canceled when the lock is lost, but not on a normal release. Callbacks run on the thread pool.
     /// </summary>
     public CancellationToken Lost { get; }
 
     /// <summary>
-    /// Whether the lock is still held and its lease has not expired. After a pause, this turns false before
-    /// <see cref="Lost"/> is cancelled. The lease may still expire right after you read it.
+    /// Whether the lock is still held and the lease has not expired. After a pause, this turns false before
+    /// <see cref="Lost"/> is canceled. The lease may still expire right after you read this property.
     /// </summary>
     public bool IsHeld =>
         Volatile.Read(ref _isReleased) == 0 && !Lost.IsCancellationRequested && _claim?.Session.IsAlive != false;
 
-    /// <summary>Releases the lock, so that the next waiter gets it. Later calls do nothing.</summary>
+    /// <summary>Releases the lock to the next waiter. Later calls do nothing.</summary>
     /// <remarks>
     /// Never throws. If the cluster doesn't respond within a second, this method returns, and retries continue in the
     /// background until the lock is released or its lease expires.

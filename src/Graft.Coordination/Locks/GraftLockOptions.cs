@@ -4,8 +4,8 @@ namespace Graft.Coordination;
 public sealed class GraftLockOptions
 {
     /// <summary>
-    /// How long the cluster waits for an unresponsive process before it gives its locks to others. Must be between one
-    /// second and one hour. The default is 10 s.
+    /// How long the cluster waits for an unresponsive process before releasing that process's locks. Must be between
+    /// one second and one hour. The default is 10 s.
     /// </summary>
     /// <remarks>
     /// All locks of a process are renewed together, three times per lease. A shorter lease unblocks others sooner when
@@ -18,7 +18,7 @@ public sealed class GraftLockOptions
     /// </summary>
     public string Holder { get; set; } = $"{Environment.MachineName}:{Environment.ProcessId}";
 
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()
     {
         LockName.Check(Holder, nameof(Holder));
@@ -29,7 +29,7 @@ public sealed class GraftLockOptions
     {
         if (lease < LockLimits.LeaseMin || lease > LockLimits.LeaseMax)
         {
-            throw new ArgumentException($"{name} has to be from a second to an hour, and is {lease}.", name);
+            throw new ArgumentException($"{name} must be between 1 second and 1 hour, but was {lease}.", name);
         }
     }
 }

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Graft.Coordination;
 
 /// <summary>
-/// This process's client for a cluster's distributed locks. Create one instance and share it, because all its locks
-/// share one lease.
+/// This process's client for a cluster's distributed locks. Create and share a single instance, because all locks of an
+/// instance share one lease.
 /// </summary>
 /// <remarks>
 /// In a host, call <c>AddGraftLocks</c> and inject <see cref="IGraftLocks"/>. Otherwise use
@@ -103,13 +103,13 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
         long began = _time.GetTimestamp();
         while (true)
         {
-            LockResponse answer;
+            LockResponse response;
             LockClaim claim;
             try
             {
                 claim = await ClaimAsync(key, places, cancellation);
                 TimeSpan left = isEndless ? wait : wait - _time.GetElapsedTime(began);
-                answer = await claim.Session.TakeAsync(
+                response = await claim.Session.TakeAsync(
                     claim,
                     isEndless || left > TimeSpan.Zero ? left : TimeSpan.Zero,
                     cancellation
@@ -124,21 +124,21 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
             {
                 throw new RejectedException(
                     RejectReason.TimedOut,
-                    $"The cluster hasn't said in time whether {key} is free. If it was given to this process, it's "
-                        + $"given back. {unknown.Message}"
+                    $"Timed out waiting for the cluster to respond to the request for {key}. "
+                        + $"If the request was granted, it is released automatically. {unknown.Message}"
                 );
             }
 
-            switch (answer.Outcome)
+            switch (response.Outcome)
             {
                 case LockOutcome.Held:
-                    return new GraftLock(claim, answer);
+                    return new GraftLock(claim, response);
                 case LockOutcome.Taken:
                     return null;
                 case LockOutcome.OwnerGone:
                     continue;
                 default:
-                    throw LockFailures.Of(answer.Outcome, key);
+                    throw LockFailures.Of(response.Outcome, key);
             }
         }
     }
@@ -196,14 +196,14 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
         }
     }
 
-    private void OnLost(int count, string why, Exception? failure) => Log.Lost(_logger, count, why, failure);
+    private void OnLost(int count, string reason, Exception? failure) => Log.Lost(_logger, count, reason, failure);
 
     private static partial class Log
     {
         [LoggerMessage(
             1101,
             LogLevel.Warning,
-            "This process has lost its locks and its place among those who wait, {Count} in total. {Why}"
+            "This process lost all of its locks and pending lock requests ({Count} in total). {Why}"
         )]
         internal static partial void Lost(ILogger logger, int count, string why, Exception? failure);
     }

@@ -24,8 +24,8 @@ public interface IGraftLocks
 {
     /// <summary>Acquires a lock, waiting indefinitely, even while the cluster is unreachable.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="cancellation">Cancels the wait. If the lock was granted in the meantime, it is released.</param>
-    /// <returns>The lock. Dispose it to release it.</returns>
+    /// <param name="cancellation">Cancels the wait. A lock that was granted in the meantime is released.</param>
+    /// <returns>The lock, which is held until disposed.</returns>
     /// <exception cref="ArgumentException">The name is invalid.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     /// <exception cref="RejectedException">
@@ -36,8 +36,8 @@ public interface IGraftLocks
     /// <summary>Acquires a lock if it is free or becomes free in time.</summary>
     /// <param name="name">The lock's name.</param>
     /// <param name="wait">How long to wait while the lock is held by others. Zero means no waiting.</param>
-    /// <param name="cancellation">Cancels the wait. If the lock was granted in the meantime, it is released.</param>
-    /// <returns>The lock, or null if it is held by others. Dispose it to release it.</returns>
+    /// <param name="cancellation">Cancels the wait. A lock that was granted in the meantime is released.</param>
+    /// <returns>The lock, which is held until disposed, or null if another holder has the lock.</returns>
     /// <exception cref="GraftException">
     /// The cluster didn't respond in time, or rejected the request. The lock was not acquired.
     /// </exception>
@@ -45,13 +45,13 @@ public interface IGraftLocks
     Task<GraftLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellation = default);
 
     /// <summary>Acquires a semaphore slot, waiting as <see cref="AcquireAsync"/> does for a lock.</summary>
-    /// <param name="name">The semaphore's name. It is independent of a lock with the same name.</param>
+    /// <param name="name">The semaphore's name. A semaphore is independent of a lock with the same name.</param>
     /// <param name="places">
-    /// The number of slots, from 1 to 10,000. All callers should pass the same value. If they differ, each gets a slot
-    /// only while fewer than its own value are taken.
+    /// The number of slots, from 1 to 10,000. All callers should pass the same value. If the values differ, a caller
+    /// gets a slot only while the number of taken slots is below that caller's value.
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <returns>The slot. Its <see cref="GraftLock.Place"/> is exclusive while it is held.</returns>
+    /// <returns>The slot. No other holder has the same <see cref="GraftLock.Place"/> at the same time.</returns>
     /// <inheritdoc cref="AcquireAsync" path="/exception"/>
     Task<GraftLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellation = default);
 

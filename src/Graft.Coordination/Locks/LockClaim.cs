@@ -27,12 +27,12 @@ internal sealed class LockClaim(LockSession session, LockKey key, int places)
     /// <summary>Cancelled when the lock is lost.</summary>
     internal CancellationToken Lost => _lost.Token;
 
-    internal void Grant(in LockResponse answer) => _granted.TrySetResult(answer);
+    internal void Grant(in LockResponse response) => _granted.TrySetResult(response);
 
     /// <summary>Wakes the waiter because the session has ended.</summary>
     internal void End() => _granted.TrySetResult(new LockResponse(LockOutcome.OwnerGone));
 
-    /// <summary>Notifies the holder of the loss. Its callbacks run synchronously in this call.</summary>
+    /// <summary>Notifies the holder of the loss. The token's callbacks run synchronously in this call.</summary>
     /// <exception cref="AggregateException">A callback threw.</exception>
     internal void Lose() => _lost.Cancel();
 }

@@ -9,23 +9,23 @@ internal static class LockFailures
         outcome switch
         {
             LockOutcome.LineFull => new OverloadedException(
-                $"{LockLimits.WaitersMax} wait for {key}, and no more may. Ask again later.",
+                $"Too many waiters for {key}: the limit is {LockLimits.WaitersMax}. Retry later.",
                 FullPause
             ),
             LockOutcome.GroupFull => new OverloadedException(
-                $"The cluster keeps up to {LockLimits.OwnersMax} processes that use locks and {LockLimits.RequestsMax} "
-                    + "requests of them, and has as many. Ask again later.",
+                $"The cluster has reached its limit of {LockLimits.OwnersMax} processes that use locks, or of "
+                    + $"{LockLimits.RequestsMax} lock requests. Retry later.",
                 FullPause
             ),
             _ => new RejectedException(
                 RejectReason.Malformed,
-                "The cluster's nodes have an older program, which doesn't know this request: update them."
+                "The nodes run an older version that doesn't support this lock request. Upgrade the nodes."
             ),
         };
 
     /// <summary>
-    /// Whether this is a normal failure of the cluster or the connection. This includes a client or node that was
-    /// stopped before the locks were.
+    /// Whether an exception is a normal failure of the cluster or the connection. This includes calls to a client or
+    /// node that was stopped before the lock client was disposed.
     /// </summary>
     internal static bool IsExpected(Exception failure) =>
         failure is GraftException or ObjectDisposedException or OperationCanceledException;

@@ -10,14 +10,14 @@ internal static class LockName
         if (name.Length > LockLimits.NameLengthMax)
         {
             throw new ArgumentException(
-                $"The name has {name.Length} characters, and up to {LockLimits.NameLengthMax} are possible: "
-                    + $"'{name[..32]}…'. Use a hash of it.",
+                $"The name must be at most {LockLimits.NameLengthMax} characters long, but '{name[..32]}…' has "
+                    + $"{name.Length}. Use a hash of the name instead.",
                 argument
             );
         }
 
-        // UTF-8 can't encode a lone surrogate. All would become the same replacement character, so distinct names would
-        // collide.
+        // UTF-8 can't encode a lone surrogate. Each one would become the same replacement character, so distinct names
+        // would collide.
         for (int i = 0; i < name.Length; i++)
         {
             if (char.IsSurrogatePair(name, i))
@@ -27,7 +27,7 @@ internal static class LockName
             else if (char.IsSurrogate(name[i]))
             {
                 throw new ArgumentException(
-                    $"The name has half of a surrogate pair at {i}, and so is no text.",
+                    $"The name must be valid UTF-16, but has an unpaired surrogate at index {i}.",
                     argument
                 );
             }

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Hosting;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Releases all locks at host shutdown, while the node is still running, so that others need not wait for the lease to
-/// expire.
+/// Releases all locks at host shutdown, while the node is still running, so that other processes need not wait for the
+/// lease to expire.
 /// </summary>
 internal sealed class LockService(GraftLocks locks) : IHostedService
 {

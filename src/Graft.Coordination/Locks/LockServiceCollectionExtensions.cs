@@ -37,13 +37,13 @@ public static class LockServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Creates a lock client for an application without a host. It contacts the cluster when the first lock is
-    /// requested.
+    /// Creates a lock client for an application without a host. The client doesn't contact the cluster until the first
+    /// lock is requested.
     /// </summary>
     /// <param name="coordination">The connection to the cluster, which must outlive the result.</param>
     /// <param name="options">The lease and holder name, or null for the defaults.</param>
     /// <param name="logger">Receives a warning when locks are lost.</param>
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     public static GraftLocks OpenLocks(
         this GraftCoordination coordination,
         GraftLockOptions? options = null,

@@ -1,11 +1,11 @@
 namespace Graft.Coordination;
 
 /// <summary>
-/// This process's session with the cluster: one lease for all its locks, and the claims that depend on it.
+/// This process's session with the cluster. One lease covers all of the session's claims (held or requested locks).
 /// </summary>
 /// <remarks>
-/// The session ends when the cluster hasn't confirmed it for a whole lease, or reports it as unknown. All its claims
-/// are then lost, and waiters retry in a new session. A session without claims is not renewed.
+/// The session ends when the cluster hasn't acknowledged a command for a whole lease, or no longer knows the session.
+/// All claims are then lost, and waiters retry in a new session. A session without claims is not renewed.
 /// </remarks>
 #pragma warning disable CA1001 // The source has no timer or wait handle, and calls may outlive the session.
 internal sealed class LockSession
@@ -14,7 +14,7 @@ internal sealed class LockSession
     // Allow overlapping renewals: one may be stuck on a dead node while the next gets through.
     private const int RenewalsMax = 3;
 
-    // Poll the clock, because on some systems timers stop during suspension while the clock keeps running.
+    // Poll the clock, because on some systems timers stop while the machine is suspended, but the clock keeps running.
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
 
@@ -30,12 +30,12 @@ internal sealed class LockSession
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, LockClaim> _claims = [];
     private readonly CancellationTokenSource _over = new();
-    private ulong _heard;
+    private ulong _lastAcknowledgedIndex;
     private long _confirmed;
     private ulong _tickets;
     private int _renewals;
     private bool _isOver;
-    private bool _isSilent;
+    private bool _isClusterUnresponsive;
 
     private LockSession(
         ICoordinationCaller caller,
@@ -49,7 +49,7 @@ internal sealed class LockSession
         _watch = new LockWatch(caller, time, id, Find, _over.Token);
     }
 
-    /// <summary>Whether the session is open and its lease has not expired by the local clock.</summary>
+    /// <summary>Whether the session is open and the lease has not expired by the local clock.</summary>
     internal bool IsAlive => !Volatile.Read(ref _isOver) && Left > TimeSpan.Zero;
 
     private TimeSpan Left => _lease - _time.GetElapsedTime(Volatile.Read(ref _confirmed));
@@ -75,15 +75,15 @@ internal sealed class LockSession
         };
         long sent = time.GetTimestamp();
         WriteResult result = await caller.WriteAsync(open.Encode(), CancellationToken.None);
-        LockResponse answer = LockResponse.Read(result.Answer.Span);
-        if (answer.Outcome != LockOutcome.Opened)
+        LockResponse response = LockResponse.Read(result.Answer.Span);
+        if (response.Outcome != LockOutcome.Opened)
         {
-            throw LockFailures.Of(answer.Outcome, default);
+            throw LockFailures.Of(response.Outcome, default);
         }
 
-        var session = new LockSession(caller, time, options.Lease, answer.Owner, lost)
+        var session = new LockSession(caller, time, options.Lease, response.Owner, lost)
         {
-            _heard = result.Index.Value,
+            _lastAcknowledgedIndex = result.Index.Value,
             _confirmed = sent,
         };
         _ = session.KeepAliveAsync();
@@ -108,48 +108,49 @@ internal sealed class LockSession
     }
 
     /// <summary>Requests a claim and waits for the result.</summary>
-    /// <param name="claim">The claim. It is removed unless the outcome is <see cref="LockOutcome.Held"/>.</param>
+    /// <param name="claim">The claim, which is removed unless the outcome is <see cref="LockOutcome.Held"/>.</param>
     /// <param name="wait">How long to wait while others hold the lock. May be infinite.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="GraftException">
     /// The cluster didn't respond in time, or rejected the request. The claim is released.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled. The claim is released.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled. The claim is released.</exception>
     internal async Task<LockResponse> TakeAsync(LockClaim claim, TimeSpan wait, CancellationToken cancellation)
     {
-        Task<LockResponse> asking = RequestAsync(claim, wait != TimeSpan.Zero);
-        LockResponse answer;
+        Task<LockResponse> request = RequestAsync(claim, wait != TimeSpan.Zero);
+        LockResponse response;
         try
         {
-            answer = await asking.WaitAsync(cancellation);
-            if (answer.Outcome == LockOutcome.Waits)
+            response = await request.WaitAsync(cancellation);
+            if (response.Outcome == LockOutcome.Waits)
             {
-                answer = await _watch.WaitAsync(claim, Volatile.Read(ref _heard), wait, cancellation);
+                response = await _watch.WaitAsync(claim, Volatile.Read(ref _lastAcknowledgedIndex), wait, cancellation);
             }
         }
         catch (TimeoutException)
         {
-            answer = await StopWaitingAsync(claim);
+            response = await StopWaitingAsync(claim);
         }
         catch (Exception failure) when (LockFailures.IsExpected(failure))
         {
-            _ = AbandonAsync(claim, asking);
+            _ = AbandonAsync(claim, request);
             throw;
         }
 
-        if (answer.Outcome == LockOutcome.Held && !IsAlive)
+        if (response.Outcome == LockOutcome.Held && !IsAlive)
         {
-            // The grant arrived after the session expired. Release it, or the cluster would keep it for another lease.
+            // The grant arrived after the session expired. Release the lock, or the cluster would keep it held for
+            // another lease.
             _ = TryReleaseAsync(claim);
             return new LockResponse(LockOutcome.OwnerGone);
         }
 
-        if (answer.Outcome != LockOutcome.Held)
+        if (response.Outcome != LockOutcome.Held)
         {
             Forget(claim);
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>Releases a held claim. Never throws. A slow or failed release continues in the background.</summary>
@@ -165,15 +166,16 @@ internal sealed class LockSession
         try
         {
             await first.WaitAsync(
-                Volatile.Read(ref _isSilent) ? TimeSpan.Zero : ReleaseTimeout,
+                Volatile.Read(ref _isClusterUnresponsive) ? TimeSpan.Zero : ReleaseTimeout,
                 _time,
                 CancellationToken.None
             );
         }
         catch (TimeoutException)
         {
-            // Don't wait for further releases: an application that stops along with its whole cluster may have many.
-            Volatile.Write(ref _isSilent, true);
+            // The cluster is unresponsive, so don't wait for later releases. An application that stops along with its
+            // whole cluster may have many locks to release.
+            Volatile.Write(ref _isClusterUnresponsive, true);
         }
     }
 
@@ -182,12 +184,12 @@ internal sealed class LockSession
     /// </summary>
     internal async Task CloseAsync()
     {
-        End(why: null);
+        End(reason: null);
         try
         {
             Task closing = SendAsync(NewCommand(LockOperation.Close));
             await closing.WaitAsync(
-                Volatile.Read(ref _isSilent) ? TimeSpan.Zero : RetryPause,
+                Volatile.Read(ref _isClusterUnresponsive) ? TimeSpan.Zero : RetryPause,
                 _time,
                 CancellationToken.None
             );
@@ -227,10 +229,10 @@ internal sealed class LockSession
             };
             try
             {
-                LockResponse answer = await SendAsync(acquire);
-                if (answer.Outcome != LockOutcome.TicketPassed)
+                LockResponse response = await SendAsync(acquire);
+                if (response.Outcome != LockOutcome.TicketPassed)
                 {
-                    return answer;
+                    return response;
                 }
             }
             catch (UnknownOutcomeException)
@@ -239,7 +241,7 @@ internal sealed class LockSession
                 throw;
             }
 
-            // Releasing a later ticket invalidated this one, so retry with a new ticket.
+            // The release of a later ticket invalidated this ticket, so retry with a new one.
             lock (_gate)
             {
                 _claims.Remove(claim.Ticket);
@@ -253,8 +255,8 @@ internal sealed class LockSession
     {
         try
         {
-            LockResponse answer = await SendAsync(NewRelease(claim) with { KeepsHeld = true });
-            return answer.Outcome == LockOutcome.Done ? new LockResponse(LockOutcome.Taken) : answer;
+            LockResponse response = await SendAsync(NewRelease(claim) with { KeepsHeld = true });
+            return response.Outcome == LockOutcome.Done ? new LockResponse(LockOutcome.Taken) : response;
         }
         catch (Exception failure) when (LockFailures.IsExpected(failure))
         {
@@ -263,15 +265,15 @@ internal sealed class LockSession
         }
     }
 
-    private async Task AbandonAsync(LockClaim claim, Task asking)
+    private async Task AbandonAsync(LockClaim claim, Task request)
     {
         try
         {
-            await asking;
+            await request;
         }
         catch (UnknownOutcomeException)
         {
-            // The request may still take effect, so release it below.
+            // The request may still be applied, so release the claim below.
         }
         catch (Exception failure) when (LockFailures.IsExpected(failure))
         {
@@ -317,28 +319,31 @@ internal sealed class LockSession
         {
             Operation = operation,
             Owner = _id,
-            Heard = Volatile.Read(ref _heard),
+            Heard = Volatile.Read(ref _lastAcknowledgedIndex),
         };
 
     private async Task<LockResponse> SendAsync(LockCommand command)
     {
         long sent = _time.GetTimestamp();
         WriteResult result = await _caller.WriteAsync(command.Encode(), CancellationToken.None);
-        Volatile.Write(ref _isSilent, false);
-        LockResponse answer = LockResponse.Read(result.Answer.Span);
-        if (answer.Outcome == LockOutcome.OwnerGone)
+        Volatile.Write(ref _isClusterUnresponsive, false);
+        LockResponse response = LockResponse.Read(result.Answer.Span);
+        if (response.Outcome == LockOutcome.OwnerGone)
         {
-            End("The cluster has ended this process's lease, or was recovered from a copy that doesn't know of it.");
-            return answer;
+            End(
+                "The cluster expired this process's lease, or was recovered from a replica that has no "
+                    + "record of the lease."
+            );
+            return response;
         }
 
         lock (_gate)
         {
-            _heard = Math.Max(_heard, result.Index.Value);
+            _lastAcknowledgedIndex = Math.Max(_lastAcknowledgedIndex, result.Index.Value);
             _confirmed = Math.Max(_confirmed, sent);
         }
 
-        return answer;
+        return response;
     }
 
     private async Task KeepAliveAsync()
@@ -350,7 +355,7 @@ internal sealed class LockSession
             TimeSpan left = Left;
             if (left <= TimeSpan.Zero)
             {
-                End($"The cluster hasn't answered for {_lease.TotalSeconds:0.#} s, which is this process's lease.");
+                End($"The lease expired because the cluster did not respond for {_lease.TotalSeconds:0.#} s.");
                 return;
             }
 
@@ -362,8 +367,8 @@ internal sealed class LockSession
                 _ = HasClaims && _renewals < RenewalsMax ? RenewAsync() : Task.CompletedTask;
             }
 
-            // Add a millisecond, because timers have millisecond resolution and one that fired early would be rearmed
-            // repeatedly.
+            // Add a millisecond, because timers have millisecond resolution, and a timer that fired early would be
+            // rearmed repeatedly.
             TimeSpan pause = new[] { left, next, PollInterval }.Min() + TimeSpan.FromMilliseconds(1);
             await Task.Delay(pause, _time, CancellationToken.None);
         }
@@ -397,7 +402,7 @@ internal sealed class LockSession
         }
     }
 
-    private void End(string? why)
+    private void End(string? reason)
     {
         LockClaim[] claims;
         lock (_gate)
@@ -418,9 +423,9 @@ internal sealed class LockSession
             _ = LoseAsync(claim);
         }
 
-        if (why is not null && claims.Length > 0)
+        if (reason is not null && claims.Length > 0)
         {
-            _lost(claims.Length, why, null);
+            _lost(claims.Length, reason, null);
         }
     }
 
@@ -434,7 +439,7 @@ internal sealed class LockSession
         }
         catch (AggregateException failure)
         {
-            _lost(1, $"What was registered on the loss of {claim.Key} has failed.", failure);
+            _lost(1, $"A callback registered for the loss of {claim.Key} threw an exception.", failure);
         }
     }
 }

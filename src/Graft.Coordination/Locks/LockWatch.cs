@@ -2,7 +2,9 @@ using Graft.Consensus;
 
 namespace Graft.Coordination;
 
-/// <summary>Long-polls the cluster for locks granted to a session, with one query for all its waiters.</summary>
+/// <summary>
+/// Long-polls the cluster for locks granted to a session. All of the session's waiters share one query.
+/// </summary>
 internal sealed class LockWatch(
     ICoordinationCaller caller,
     TimeProvider time,
@@ -22,16 +24,16 @@ internal sealed class LockWatch(
     private bool _isRunning;
     private long _seen;
 
-    /// <summary>Waits until a claim is granted or its session ends.</summary>
+    /// <summary>Waits until a claim is granted or the session ends.</summary>
     /// <param name="claim">The claim, which the cluster has already queued.</param>
-    /// <param name="heard">A log index at which the cluster knows the claim.</param>
+    /// <param name="minIndex">A log index at or after the command that queued the claim.</param>
     /// <param name="wait">How long to wait. May be infinite.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="TimeoutException">Others still hold the lock.</exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     internal async Task<LockResponse> WaitAsync(
         LockClaim claim,
-        ulong heard,
+        ulong minIndex,
         TimeSpan wait,
         CancellationToken cancellation
     )
@@ -46,7 +48,7 @@ internal sealed class LockWatch(
 
         if (isFirst)
         {
-            _ = RunAsync(ReadConsistency.AtLeast(new LogIndex(heard)));
+            _ = RunAsync(ReadConsistency.AtLeast(new LogIndex(minIndex)));
         }
 
         try
@@ -62,8 +64,8 @@ internal sealed class LockWatch(
         }
     }
 
-    // WaitAsync completes wherever its task does. This wrapper completes on the current context, instead of on
-    // whichever thread completes the source.
+    // WaitAsync completes on the same thread as the underlying task. This wrapper completes on the current context,
+    // instead of on whichever thread grants the claim.
     private static async Task<LockResponse> OnContextAsync(Task<LockResponse> granted) => await granted;
 
     private bool IsWanted()
@@ -102,8 +104,8 @@ internal sealed class LockWatch(
             }
             catch (Exception failure) when (LockFailures.IsExpected(failure))
             {
-                // Either nothing was written for a while, or the node is unreachable. A query that waits for no new
-                // entry shows which.
+                // Either nothing was written for a while, or the node is unreachable. To distinguish the two, send a
+                // query that doesn't wait for a new entry.
                 next = ReadConsistency.Linearizable;
                 pause = RetryPause;
             }

@@ -4,8 +4,8 @@ using System.Collections.Immutable;
 namespace Graft.Coordination;
 
 /// <summary>
-/// The state machine for all coordination primitives, which runs in its own group. docs/internals/coordination.md
-/// describes its commands and snapshots.
+/// The state machine for all coordination primitives, which runs in a dedicated group. docs/internals/coordination.md
+/// describes the commands and snapshots.
 /// </summary>
 /// <param name="newParts">Creates empty parts, sorted by kind.</param>
 internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>> newParts)
@@ -23,11 +23,11 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
     // Buffered, because parts read and write a few bytes at a time.
     private const int BufferBytes = 64 << 10;
 
-    // A restore replaces this while other threads may be checking whether a command is known.
+    // A restore replaces this array while other threads may be checking whether a command is known.
     private ImmutableArray<ICoordinationPart> _parts = newParts();
 
-    // The time of the first command in microseconds since 1970, used as the base of fencing tokens. A cluster
-    // bootstrapped later thus issues higher tokens, unless this one has averaged half a million entries per second.
+    // The time of the first command in microseconds since 1970, used as the base of fencing tokens. A cluster that is
+    // bootstrapped later thus issues higher tokens, unless this cluster has averaged half a million entries per second.
     private long _first;
     private long _deadline = long.MaxValue;
     private long _time;
@@ -43,25 +43,26 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
     internal DateTimeOffset Time => new(Volatile.Read(ref _time), TimeSpan.Zero);
 
     /// <summary>
-    /// Registers a callback that runs in the machine's turn whenever <see cref="NextDeadline"/> changes. Thread-safe.
+    /// Registers a callback that runs whenever <see cref="NextDeadline"/> changes, from within the apply or restore
+    /// call that changed the deadline. Thread-safe.
     /// </summary>
-    internal void Listen(Action told) => ImmutableInterlocked.Update(ref _listeners, known => known.Add(told));
+    internal void Listen(Action listener) => ImmutableInterlocked.Update(ref _listeners, known => known.Add(listener));
 
     /// <summary>Removes a callback registered with <see cref="Listen"/>.</summary>
-    internal void StopListening(Action told) =>
-        ImmutableInterlocked.Update(ref _listeners, known => known.Remove(told));
+    internal void StopListening(Action listener) =>
+        ImmutableInterlocked.Update(ref _listeners, known => known.Remove(listener));
 
     /// <summary>Decodes the response to <see cref="Tick"/>.</summary>
-    internal static FencingNumber ReadFence(ReadOnlySpan<byte> answer) =>
-        new(BinaryPrimitives.ReadInt64LittleEndian(answer));
+    internal static FencingNumber ReadFence(ReadOnlySpan<byte> response) =>
+        new(BinaryPrimitives.ReadInt64LittleEndian(response));
 
     public ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) =>
         IsKnown(command.Span)
             ? command
             : throw new RejectedException(
                 RejectReason.Malformed,
-                "This group keeps the state of Graft's locks, dictionaries and schedule, and knows no such command. "
-                    + "If a newer program sent it, update the nodes first."
+                "Unknown command for the coordination group, which stores Graft's locks, dictionaries and scheduled "
+                    + "jobs. If a newer version sent the command, upgrade the nodes first."
             );
 
     public ValueTask ApplyAsync(CommandBatch batch)
@@ -79,7 +80,8 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         query.Length > 0 && Find(query.Span[0]) is { } part
             ? ValueTask.FromResult(part.Query(query.Span[1..]))
             : throw new ArgumentException(
-                "This node's program doesn't know the question. If a newer program asks it, update the nodes first.",
+                "This node doesn't support this coordination query. If a newer version sent the query, upgrade "
+                    + "the nodes first.",
                 nameof(query)
             );
 
@@ -97,7 +99,8 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         if (version != SnapshotVersion)
         {
             throw new InvalidDataException(
-                $"The snapshot has version {version}, and this program knows {SnapshotVersion}: update it."
+                $"The coordination snapshot has format version {version}, but this node supports only version "
+                    + $"{SnapshotVersion}. Upgrade this node."
             );
         }
 
@@ -108,7 +111,8 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
             byte kind = reader.ReadByte();
             ICoordinationPart part = parts.FirstOrDefault(part => part.Kind == kind)
                 ?? throw new InvalidDataException(
-                    $"The snapshot has blocks of kind {kind}, which this program doesn't know: update it."
+                    $"The snapshot contains coordination primitives of kind {kind}, which this node doesn't "
+                        + "support. Upgrade this node."
                 );
             part.Restore(reader);
         }
@@ -122,7 +126,7 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
     {
         if (!IsKnown(command))
         {
-            throw new UnknownBlockException(command.IsEmpty ? (byte)0 : command[0]);
+            throw new UnknownCoordinationCommandException(command.IsEmpty ? (byte)0 : command[0]);
         }
 
         if (_first == 0)
@@ -145,9 +149,9 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         fence++;
         if (command[0] == 0)
         {
-            byte[] answer = new byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64LittleEndian(answer, fence);
-            return answer;
+            byte[] response = new byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(response, fence);
+            return response;
         }
 
         return Find(command[0])!.Apply(command[1..], at, new FencingNumber(fence));
@@ -180,7 +184,7 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
         if (next != _deadline)
         {
             Volatile.Write(ref _deadline, next);
-            Volatile.Read(ref _listeners).ForEach(static told => told());
+            Volatile.Read(ref _listeners).ForEach(static listener => listener());
         }
     }
 

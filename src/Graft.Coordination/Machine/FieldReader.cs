@@ -24,7 +24,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
     internal long Number() =>
         Unsigned() is var number and <= long.MaxValue
             ? (long)number
-            : throw new InvalidDataException("A number is longer than 63 bits.");
+            : throw new InvalidDataException("Invalid number: the value exceeds 63 bits.");
 
     /// <summary>
     /// Reads a varint: seven bits per byte, least significant first, with the high bit as the continuation flag.
@@ -47,19 +47,21 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
             }
         }
 
-        throw new InvalidDataException("A number is longer than 64 bits.");
+        throw new InvalidDataException("Invalid number: the value exceeds 64 bits.");
     }
 
     internal DateTimeOffset Time() =>
         Number() is var ticks && ticks <= DateTimeOffset.MaxValue.Ticks
             ? new DateTimeOffset(ticks, TimeSpan.Zero)
-            : throw new InvalidDataException($"{ticks} is no time.");
+            : throw new InvalidDataException($"Invalid timestamp: {ticks} ticks is out of range.");
 
-    /// <summary>Reads a number that must be between 0 and <paramref name="most"/>.</summary>
-    internal int Count(int most)
+    /// <summary>Reads a number that must be between 0 and <paramref name="max"/>.</summary>
+    internal int Count(int max)
     {
         long count = Number();
-        return count <= most ? (int)count : throw new InvalidDataException($"{count} is above {most}.");
+        return count <= max
+            ? (int)count
+            : throw new InvalidDataException($"The count must be at most {max}, but was {count}.");
     }
 
     internal ReadOnlySpan<byte> Bytes() => Take(Count(int.MaxValue));
@@ -70,7 +72,9 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
     {
         if (count > _left.Length)
         {
-            throw new InvalidDataException($"{count} bytes are missing, and {_left.Length} follow.");
+            throw new InvalidDataException(
+                $"Unexpected end of data: expected {count} bytes, but only {_left.Length} remain."
+            );
         }
 
         ReadOnlySpan<byte> taken = _left[..count];

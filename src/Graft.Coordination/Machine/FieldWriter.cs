@@ -11,7 +11,7 @@ internal sealed class FieldWriter(int capacity = 64)
 
     internal int Length { get; private set; }
 
-    /// <summary>The bytes written. Don't write more after reading this.</summary>
+    /// <summary>The bytes written. Don't write more fields after reading this property.</summary>
     internal ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Length);
 
     internal FieldWriter Byte(byte value)
@@ -23,20 +23,22 @@ internal sealed class FieldWriter(int capacity = 64)
 
     internal FieldWriter Flag(bool isSet) => Byte(isSet ? (byte)1 : (byte)0);
 
-    /// <param name="value">Must not be negative, or <see cref="FieldReader.Number"/> rejects it.</param>
+    /// <param name="value">
+    /// Must not be negative, because <see cref="FieldReader.Number"/> rejects negative values.
+    /// </param>
     internal FieldWriter Number(long value) => Number(unchecked((ulong)value));
 
     internal FieldWriter Number(ulong value)
     {
-        Span<byte> room = Reserve(10);
+        Span<byte> buffer = Reserve(10);
         int count = 0;
         while (value >= 0x80)
         {
-            room[count++] = (byte)((value & 0x7F) | 0x80);
+            buffer[count++] = (byte)((value & 0x7F) | 0x80);
             value >>= 7;
         }
 
-        room[count++] = (byte)value;
+        buffer[count++] = (byte)value;
         Length += count;
         return this;
     }

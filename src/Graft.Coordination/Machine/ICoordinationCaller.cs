@@ -10,7 +10,7 @@ internal interface ICoordinationCaller
     /// <exception cref="RejectedException">The command had no effect, and never will.</exception>
     /// <exception cref="UnknownOutcomeException">The command may or may not take effect.</exception>
     /// <exception cref="OperationCanceledException">
-    /// The call was cancelled, and the command's outcome is unknown.
+    /// The call was canceled, and the command's outcome is unknown.
     /// </exception>
     ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);
 
@@ -26,7 +26,7 @@ internal interface ICoordinationCaller
     /// <exception cref="ReadFailedException">The requested consistency was not reached in time.</exception>
     /// <exception cref="QueryFailedException">The state machine doesn't recognize the query.</exception>
     /// <exception cref="RejectedException">No node could be queried.</exception>
-    /// <exception cref="OperationCanceledException">The query was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The query was canceled.</exception>
     ValueTask<QueryResult> QueryAsync(
         ReadOnlyMemory<byte> query,
         ReadConsistency consistency,

@@ -14,21 +14,21 @@ internal interface ICoordinationPart
     byte Kind { get; }
 
     /// <summary>
-    /// The next time at which something in this part expires, or null. Must be cheap, because it is read for every
-    /// command.
+    /// The next time at which something in this part expires, or null. Must be cheap, because the machine reads this
+    /// property for every command.
     /// </summary>
     DateTimeOffset? NextDeadline { get; }
 
-    /// <summary>Expires whatever is due. Called when log time reaches <see cref="NextDeadline"/>.</summary>
+    /// <summary>Expires the items that are due. Called when log time reaches <see cref="NextDeadline"/>.</summary>
     /// <remarks>Runs before the command of the same entry, whichever part that command belongs to.</remarks>
     /// <param name="now">The log time.</param>
-    /// <param name="fence">The fencing token for any resulting grant. It is higher than all earlier ones.</param>
+    /// <param name="fence">The fencing token for any resulting grant. Higher than all earlier tokens.</param>
     void Advance(DateTimeOffset now, FencingNumber fence);
 
     /// <summary>Whether this version can apply a command. Must be thread-safe.</summary>
     /// <remarks>
-    /// The leader rejects unknown commands before they enter the log. If a newer leader accepted one, this node halts
-    /// at that entry until it is upgraded, because skipping the entry would make its state diverge.
+    /// The leader rejects unknown commands before they enter the log. If a leader with a newer version accepted one,
+    /// this node halts at that entry until it is upgraded, because skipping the entry would cause replica divergence.
     /// </remarks>
     /// <param name="command">The command, without the kind byte.</param>
     bool Knows(ReadOnlySpan<byte> command);
@@ -38,8 +38,8 @@ internal interface ICoordinationPart
     /// The command, without the kind byte. The buffer is reused after the call, so copy anything that is kept.
     /// </param>
     /// <param name="at">The command's log position and log time.</param>
-    /// <param name="fence">The fencing token for any resulting grant. It is higher than all earlier ones.</param>
-    /// <returns>The response, which must not be modified afterwards.</returns>
+    /// <param name="fence">The fencing token for any resulting grant. Higher than all earlier tokens.</param>
+    /// <returns>The response, which must not be modified afterward.</returns>
     ReadOnlyMemory<byte> Apply(ReadOnlySpan<byte> command, AppliedAt at, FencingNumber fence);
 
     /// <summary>Runs a query without changing the state. An exception affects only the querying caller.</summary>
@@ -47,7 +47,8 @@ internal interface ICoordinationPart
     ReadOnlyMemory<byte> Query(ReadOnlySpan<byte> query);
 
     /// <summary>
-    /// Captures the current state quickly. Commands continue to be applied while the returned action writes it.
+    /// Captures the current state quickly. Commands continue to be applied while the returned action writes the
+    /// captured state.
     /// </summary>
     /// <returns>
     /// An action that writes the state in a fixed order, so that equal states produce identical bytes on every node.

@@ -4,9 +4,9 @@ namespace Graft.Coordination;
 /// <remarks>
 /// <para>Keys are stored as strings and sorted ordinally, so 10 comes before 9. Values are stored as JSON.</para>
 /// <para>
-/// A write throws <see cref="RejectedException"/> if it had no effect and never will, and
-/// <see cref="UnknownOutcomeException"/> if it may have taken effect. A read throws <see cref="ReadFailedException"/>
-/// if the requested consistency was not reached in time.
+/// A write that had no effect, and never will, throws <see cref="RejectedException"/>. A write whose outcome is unknown
+/// throws <see cref="UnknownOutcomeException"/>. A read throws <see cref="ReadFailedException"/> if the requested
+/// consistency was not reached in time.
 /// </para>
 /// </remarks>
 /// <typeparam name="TKey">
@@ -37,7 +37,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="expiresAfter">
-    /// The time to live. If null, the entry doesn't expire, even if it had an expiration before.
+    /// The time to live. If null, the entry doesn't expire, and any previous expiration is removed.
     /// </param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
     /// <returns>The entry's new version.</returns>
@@ -49,13 +49,13 @@ public interface IReplicatedDictionary<TKey, TValue>
         CancellationToken cancellation = default
     );
 
-    /// <summary>Replaces an entry only if it has not changed since it was read (compare-and-set).</summary>
+    /// <summary>Replaces an entry only if the version is still the one that was read (compare-and-set).</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="version">The version that was read, or zero to add an entry that must not exist yet.</param>
     /// <param name="expiresAfter">The time to live. If null, the entry doesn't expire.</param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
-    /// <returns>The entry's new version, or null if its version is not <paramref name="version"/>.</returns>
+    /// <returns>The entry's new version, or null if the current version is not <paramref name="version"/>.</returns>
     ValueTask<long?> TrySetAsync(
         TKey key,
         TValue value,
@@ -66,8 +66,8 @@ public interface IReplicatedDictionary<TKey, TValue>
 
     /// <summary>Reads an entry, adding it first if it doesn't exist.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="make">Creates the value. Its result is discarded if another caller adds the entry first.</param>
-    /// <param name="expiresAfter">The time to live of an added entry. If null, it doesn't expire.</param>
+    /// <param name="make">Creates the value. The result is discarded if another caller adds the entry first.</param>
+    /// <param name="expiresAfter">The time to live of an added entry. If null, the entry doesn't expire.</param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
     /// <returns>The entry's value.</returns>
     ValueTask<TValue> GetOrAddAsync(
@@ -80,8 +80,8 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <summary>Atomically updates an entry based on its current value, without losing concurrent updates.</summary>
     /// <param name="key">The key.</param>
     /// <param name="change">
-    /// Computes the new value from the current one, which is the type's default if the entry doesn't exist. It is
-    /// called again after a concurrent change.
+    /// Computes the new value from the current one, which is the type's default if the entry doesn't exist. Called
+    /// again after a concurrent change.
     /// </param>
     /// <param name="expiresAfter">The time to live. If null, the entry doesn't expire.</param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
@@ -99,7 +99,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <returns>Whether the entry existed.</returns>
     ValueTask<bool> RemoveAsync(TKey key, CancellationToken cancellation = default);
 
-    /// <summary>Removes an entry only if it has not changed since it was read.</summary>
+    /// <summary>Removes an entry only if the version is still the one that was read.</summary>
     /// <param name="key">The key.</param>
     /// <param name="version">The version that was read.</param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
@@ -131,7 +131,8 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// </remarks>
     /// <param name="prefix">Only keys that start with this prefix are included.</param>
     /// <param name="after">
-    /// Only keys after this one are included. It need not exist; for paging, pass the last key of the previous page.
+    /// Only keys after this one are included. The key need not exist. For paging, pass the last key of the previous
+    /// page.
     /// </param>
     /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellation">Cancels the enumeration.</param>
@@ -142,7 +143,7 @@ public interface IReplicatedDictionary<TKey, TValue>
         CancellationToken cancellation = default
     );
 
-    /// <summary>Yields all current entries and then every change, until it is cancelled.</summary>
+    /// <summary>Yields all current entries and then every change, until canceled.</summary>
     /// <remarks>
     /// The watch survives leader changes and periods without a leader. A watcher that falls far behind may miss
     /// changes, which the next change indicates (<see cref="ReplicatedChange{TKey, TValue}.HasSkipped"/>). The latest

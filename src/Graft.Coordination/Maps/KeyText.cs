@@ -29,8 +29,8 @@ internal static class KeyText<TKey>
         if (text.Length == 0 || !TKey.TryParse(text, CultureInfo.InvariantCulture, out TKey? read) || !key.Equals(read))
         {
             throw new ArgumentException(
-                $"This {typeof(TKey).Name} can't be a key: its text is '{text}', and another value is read from that. "
-                    + "ToString and TryParse have to agree.",
+                $"This {typeof(TKey).Name} can't be used as a key, because its string form '{text}' is empty or "
+                    + $"doesn't parse back to the same value. ToString and TryParse must round-trip.",
                 nameof(key)
             );
         }

@@ -4,7 +4,7 @@ namespace Graft.Coordination;
 
 /// <summary>An entry as returned by a query.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Version">The version of the write that set it.</param>
+/// <param name="Version">The version of the write that set the entry.</param>
 /// <param name="ExpiresAt">The expiration time in UTC ticks, or <see cref="MapExpiry.Never"/>.</param>
 /// <param name="Sliding">The sliding expiration in ticks, or zero for none.</param>
 /// <param name="Value">The value, as a slice of the immutable response.</param>
@@ -17,23 +17,24 @@ internal readonly record struct MapRecord(
 )
 {
     /// <summary>
-    /// The expiration time. Also null for a time beyond the calendar's range, so that reading the entry doesn't fail.
+    /// The expiration time, or null if the entry doesn't expire. Also null for a time beyond
+    /// <see cref="DateTimeOffset.MaxValue"/>, so that reading the entry doesn't fail.
     /// </summary>
     internal DateTimeOffset? Expires =>
         ExpiresAt > DateTimeOffset.MaxValue.Ticks ? null : new DateTimeOffset(ExpiresAt, TimeSpan.Zero);
 
-    internal static MapRecord Read(string key, ref FieldReader reader, ReadOnlyMemory<byte> answer)
+    internal static MapRecord Read(string key, ref FieldReader reader, ReadOnlyMemory<byte> response)
     {
         (long version, long expires, long sliding) = (reader.Number(), reader.Number(), reader.Number());
         int length = reader.Bytes().Length;
-        return new MapRecord(key, version, expires, sliding, answer.Slice(reader.Position - length, length));
+        return new MapRecord(key, version, expires, sliding, response.Slice(reader.Position - length, length));
     }
 }
 
 /// <summary>The result of a write.</summary>
 /// <param name="IsDone">Whether the write took effect.</param>
 /// <param name="Version">
-/// The write's version. On a conflict, the conflicting entry's version, or zero if it doesn't exist.
+/// The write's version. On a conflict, the conflicting entry's version, or zero if that entry doesn't exist.
 /// </param>
 /// <param name="Found">
 /// The number of the write's keys that already existed. On a conflict, the position of the failed change.
@@ -72,7 +73,7 @@ internal sealed record MapPage(List<MapRecord> Records, bool HasMore, long Versi
 /// <summary>The changes since a version.</summary>
 /// <param name="IsWhole">Whether the node still has all changes since that version. If not, the list is empty.</param>
 /// <param name="News">The changes, in order.</param>
-/// <param name="Version">A version below that of all later changes.</param>
+/// <param name="Version">The version to resume from. All later changes have a higher version.</param>
 /// <param name="From">The log index that the next query must wait for.</param>
 internal sealed record MapChanges(bool IsWhole, List<MapWatchEvent> News, long Version, LogIndex From)
 {
@@ -82,7 +83,7 @@ internal sealed record MapChanges(bool IsWhole, List<MapWatchEvent> News, long V
     internal static MapChanges Read(in QueryResult result)
     {
         var reader = new FieldReader(result.Answer.Span);
-        List<MapWatchEvent> news = [];
+        List<MapWatchEvent> events = [];
         if (reader.Byte() == MapQueries.End)
         {
             return Unknown;
@@ -94,12 +95,12 @@ internal sealed record MapChanges(bool IsWhole, List<MapWatchEvent> News, long V
             var kind = (MapChangeKind)reader.Byte();
             long version = reader.Number();
             string key = reader.Text();
-            news.Add(new MapWatchEvent(kind, MapRecord.Read(key, ref reader, result.Answer), version, false));
+            events.Add(new MapWatchEvent(kind, MapRecord.Read(key, ref reader, result.Answer), version, false));
         }
 
         // If more changes are already available, fetch them without waiting for a new entry.
         LogIndex from = next == MapQueries.More ? result.Applied : result.Applied.Next;
-        return new MapChanges(true, news, reader.Number(), from);
+        return new MapChanges(true, events, reader.Number(), from);
     }
 }
 

@@ -9,7 +9,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
     /// <summary>The maximum key length, in characters.</summary>
     internal const int KeyLengthMax = 1024;
 
-    // The allowance for a command's header, in addition to its changes.
+    // The bytes reserved for a command's header, in addition to the changes.
     private const int HeaderBytesMax = 256;
 
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(30);
@@ -29,7 +29,8 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         if (key.Length > KeyLengthMax)
         {
             throw new ArgumentException(
-                $"A key may have {KeyLengthMax} characters, and this one has {key.Length}. It begins '{key[..40]}'.",
+                $"A key must be at most {KeyLengthMax} characters long, but the key that starts with '{key[..40]}' "
+                    + $"has {key.Length}.",
                 nameof(key)
             );
         }
@@ -55,20 +56,21 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
     }
 
     /// <summary>Applies the changes atomically.</summary>
-    /// <returns>Their version, or the conflict that prevented them.</returns>
+    /// <returns>The version of the changes, or the conflict that prevented them.</returns>
     /// <exception cref="RejectedException">
     /// Nothing was changed, because the map is full or the changes are too large.
     /// </exception>
     internal async ValueTask<MapOutcome> WriteAsync(MapWrite write, CancellationToken cancellation)
     {
         ReadOnlyMemory<byte> command = write.Encode(name, limits);
-        int most = coordination.Caller.CommandBytesMax;
-        if (command.Length > most)
+        int maxBytes = coordination.Caller.CommandBytesMax;
+        if (command.Length > maxBytes)
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
-                $"A write to '{name}' may have {most - HeaderBytesMax} bytes, and this one has {command.Length}. "
-                    + "Split it, or raise CommandBytesMax in the options of all nodes."
+                $"The write to '{name}' is too large: {command.Length} bytes, but the limit is "
+                    + $"{maxBytes - HeaderBytesMax}. Split the write, or increase CommandBytesMax in the "
+                    + "options of all nodes."
             );
         }
 
@@ -118,7 +120,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         }
     }
 
-    /// <summary>Yields all current entries and then every change, until it is cancelled.</summary>
+    /// <summary>Yields all current entries and then every change, until canceled.</summary>
     internal async IAsyncEnumerable<MapWatchEvent> WatchAsync(
         string prefix,
         [EnumeratorCancellation] CancellationToken cancellation
@@ -136,34 +138,34 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
                     view.BeginListing();
                 }
 
-                foreach (MapWatchEvent news in view.Compare(page.Records, hasSkipped))
+                foreach (MapWatchEvent change in view.Compare(page.Records, hasSkipped))
                 {
-                    yield return news;
+                    yield return change;
                 }
 
                 last = page;
             }
 
-            foreach (MapWatchEvent news in view.EndListing(hasSkipped))
+            foreach (MapWatchEvent change in view.EndListing(hasSkipped))
             {
-                yield return news;
+                yield return change;
             }
 
-            // Follow changes until the node no longer has all of them since the last one delivered. Then list the
-            // entries again.
+            // Follow the changes until the node's history no longer reaches back to the last delivered change. Then
+            // list the entries again.
             var known = new MapChanges(true, [], first!.Version, last!.Applied);
             while (known.IsWhole)
             {
                 known = await WaitAsync(prefix, known, cancellation);
-                foreach (MapWatchEvent news in view.Follow(known.News))
+                foreach (MapWatchEvent change in view.Follow(known.News))
                 {
-                    yield return news;
+                    yield return change;
                 }
             }
         }
     }
 
-    /// <summary>Yields the full list of entries, initially and after every change, until it is cancelled.</summary>
+    /// <summary>Yields the full list of entries, initially and after every change, until canceled.</summary>
     internal async IAsyncEnumerable<IReadOnlyList<MapRecord>> WatchAllAsync(
         [EnumeratorCancellation] CancellationToken cancellation
     )
@@ -193,8 +195,8 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         }
     }
 
-    // Reads all pages, retrying indefinitely. Restarts if a recovery from a lost quorum discarded the state that
-    // earlier pages came from.
+    // Reads all pages, retrying indefinitely. Restarts if a recovery from quorum loss discarded the state that earlier
+    // pages came from.
     private async IAsyncEnumerable<MapPage> ReadPagesAsync(
         string prefix,
         [EnumeratorCancellation] CancellationToken cancellation
@@ -246,7 +248,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
-    // Calls are also rejected while the node is starting, or while its cluster has no leader to create the group.
+    // Calls are also rejected while the node is starting, or while the cluster has no leader to create the group.
     private static bool IsTransient(GraftException failure) =>
         failure is ReadFailedException or UnknownOutcomeException
         || (failure as RejectedException)?.Reason
@@ -256,25 +258,25 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
                 or RejectReason.NotLeader
                 or RejectReason.Superseded;
 
-    // Returns null after a timeout or transient failure. Returns the given sentinel if a recovery from a lost quorum
-    // discarded the entry that the query waits for.
-    private async ValueTask<T?> TryQueryAsync<T>(Func<ValueTask<T>> ask, T lost, CancellationToken cancellation)
+    // Returns null after a timeout or transient failure. Returns the given sentinel if a recovery from quorum loss
+    // discarded the log entry that the query waits for.
+    private async ValueTask<T?> TryQueryAsync<T>(Func<ValueTask<T>> query, T lost, CancellationToken cancellation)
         where T : class
     {
         try
         {
-            return await ask();
+            return await query();
         }
         catch (OverloadedException overloaded)
         {
             await Task.Delay(overloaded.RetryAfter + WatchPauseMax, Time, cancellation);
             return null;
         }
-        catch (ReadFailedException recovered) when (recovered.Reason == RejectReason.Superseded)
+        catch (ReadFailedException exception) when (exception.Reason == RejectReason.Superseded)
         {
             return lost;
         }
-        catch (GraftException late) when (IsTransient(late))
+        catch (GraftException failure) when (IsTransient(failure))
         {
             await Task.Delay(WatchPauseMax, Time, cancellation);
             return null;
@@ -314,9 +316,9 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         return MapChanges.Read(result);
     }
 
-    private MapOutcome ReadOutcome(ReadOnlySpan<byte> answer)
+    private MapOutcome ReadOutcome(ReadOnlySpan<byte> response)
     {
-        var reader = new FieldReader(answer);
+        var reader = new FieldReader(response);
         switch ((MapResponse)reader.Byte())
         {
             case MapResponse.Done:
@@ -332,16 +334,19 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
             default:
                 throw new RejectedException(
                     RejectReason.Malformed,
-                    $"The nodes can't read this write to '{name}'. Update their program."
+                    $"The nodes could not decode this write to '{name}'. Upgrade the nodes."
                 );
         }
     }
 
-    private string DescribeFull(MapLimit what, long limit) =>
-        what switch
+    private string DescribeFull(MapLimit kind, long limit) =>
+        kind switch
         {
-            MapLimit.Entries => $"'{name}' is full: it may have {limit} entries. Remove some, or raise EntriesMax.",
-            MapLimit.Bytes => $"'{name}' is full: it may take {limit} bytes. Remove entries, or raise the limit.",
-            _ => $"'{name}' can't be begun: the cluster has {limit} dictionaries with entries. Empty one.",
+            MapLimit.Entries =>
+                $"'{name}' is full: the limit is {limit} entries. Remove entries, or increase EntriesMax.",
+            MapLimit.Bytes =>
+                $"'{name}' is full: the limit is {limit} bytes. Remove entries, or increase the size limit.",
+            _ => $"Cannot create '{name}': the cluster has reached its limit of {limit} non-empty dictionaries. "
+                + "Remove all entries from one of them.",
         };
 }

@@ -27,7 +27,9 @@ internal sealed class MapView
         }
     }
 
-    /// <summary>Finishes a listing, and returns removals for the entries that were not in it.</summary>
+    /// <summary>
+    /// Finishes a listing, and returns removals for previously delivered entries that were not listed.
+    /// </summary>
     internal IEnumerable<MapWatchEvent> EndListing(bool hasSkipped)
     {
         foreach (string key in _unseen)
@@ -45,18 +47,18 @@ internal sealed class MapView
     /// <summary>Filters out changes that the watcher has already seen through a more recent listing.</summary>
     internal IEnumerable<MapWatchEvent> Follow(IEnumerable<MapWatchEvent> changes)
     {
-        foreach (MapWatchEvent news in changes)
+        foreach (MapWatchEvent change in changes)
         {
-            bool isTold = _delivered.TryGetValue(news.Record.Key, out long version);
-            if (news.Kind == MapChangeKind.Set && version < news.Version)
+            bool wasDelivered = _delivered.TryGetValue(change.Record.Key, out long version);
+            if (change.Kind == MapChangeKind.Set && version < change.Version)
             {
-                _delivered[news.Record.Key] = news.Version;
-                yield return news;
+                _delivered[change.Record.Key] = change.Version;
+                yield return change;
             }
-            else if (news.Kind != MapChangeKind.Set && isTold && version < news.Version)
+            else if (change.Kind != MapChangeKind.Set && wasDelivered && version < change.Version)
             {
-                _delivered.Remove(news.Record.Key);
-                yield return news;
+                _delivered.Remove(change.Record.Key);
+                yield return change;
             }
         }
     }

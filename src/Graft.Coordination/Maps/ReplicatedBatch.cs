@@ -12,7 +12,7 @@ public sealed class ReplicatedBatch<TKey, TValue>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="version">
-    /// The version that the entry must have, zero if it must not exist, or null for no condition.
+    /// The version that the entry must have, zero if the entry must not exist, or null for no condition.
     /// </param>
     /// <param name="expiresAfter">The time to live. If null, the entry doesn't expire.</param>
     /// <returns>This batch, for chaining.</returns>
@@ -32,7 +32,7 @@ public sealed class ReplicatedBatch<TKey, TValue>
 
     /// <summary>Makes the whole batch conditional on an entry, without changing that entry.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="version">The version that the entry must have, or zero if it must not exist.</param>
+    /// <param name="version">The version that the entry must have, or zero if the entry must not exist.</param>
     /// <returns>This batch, for chaining.</returns>
     public ReplicatedBatch<TKey, TValue> Require(TKey key, long version) =>
         Add(new Change(MapChangeForm.Check, key, default, version, null));

@@ -50,9 +50,9 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         ArgumentNullException.ThrowIfNull(make);
         while (true)
         {
-            if (await GetAsync(key, default, cancellation) is { } there)
+            if (await GetAsync(key, default, cancellation) is { } existing)
             {
-                return there.Value;
+                return existing.Value;
             }
 
             TValue value = make(key);
@@ -73,9 +73,9 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         ArgumentNullException.ThrowIfNull(change);
         while (true)
         {
-            ReplicatedEntry<TKey, TValue>? there = await GetAsync(key, default, cancellation);
-            TValue value = change(there is null ? default : there.Value);
-            if (await TrySetAsync(key, value, there?.Version ?? 0, expiresAfter, cancellation) is not null)
+            ReplicatedEntry<TKey, TValue>? existing = await GetAsync(key, default, cancellation);
+            TValue value = change(existing is null ? default : existing.Value);
+            if (await TrySetAsync(key, value, existing?.Version ?? 0, expiresAfter, cancellation) is not null)
             {
                 return value;
             }
@@ -106,7 +106,8 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         if (batch.Changes.Count > MapWrite.ChangesMax)
         {
             throw new ArgumentException(
-                $"A batch has up to {MapWrite.ChangesMax} changes, not {batch.Changes.Count}. Send several.",
+                $"A batch must have at most {MapWrite.ChangesMax} changes, but has {batch.Changes.Count}. "
+                    + "Split it into several batches.",
                 nameof(batch)
             );
         }
@@ -163,14 +164,14 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     )
     {
         ArgumentNullException.ThrowIfNull(prefix);
-        await foreach (MapWatchEvent news in store.WatchAsync(prefix, cancellation))
+        await foreach (MapWatchEvent change in store.WatchAsync(prefix, cancellation))
         {
-            TKey key = KeyText<TKey>.Read(news.Record.Key);
+            TKey key = KeyText<TKey>.Read(change.Record.Key);
             yield return new ReplicatedChange<TKey, TValue>(
-                (ReplicatedChangeKind)news.Kind,
+                (ReplicatedChangeKind)change.Kind,
                 key,
-                news.Kind == MapChangeKind.Set ? Read(key, news.Record) : null,
-                news.HasSkipped
+                change.Kind == MapChangeKind.Set ? Read(key, change.Record) : null,
+                change.HasSkipped
             );
         }
     }
@@ -211,11 +212,12 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         {
             return new(key, _json.Read(record.Value.Span), record.Version, record.Expires);
         }
-        catch (JsonException unread)
+        catch (JsonException exception)
         {
             throw new JsonException(
-                $"'{record.Key}' in '{Name}' can't be read as {typeof(TValue).Name}. {unread.Message}",
-                unread
+                $"Failed to deserialize the value of '{record.Key}' in '{Name}' as {typeof(TValue).Name}. "
+                    + $"{exception.Message}",
+                exception
             );
         }
     }

@@ -9,7 +9,8 @@ namespace Graft.Coordination;
 public static class ReplicatedDictionaryExtensions
 {
     private const string Reflection =
-        "Serializes values with reflection. In a trimmed or Native AOT program, pass a JsonTypeInfo.";
+        "Serializes values with reflection. In a trimmed or Native AOT application, use the overload that takes "
+        + "a JsonTypeInfo.";
 
     /// <summary>
     /// Adds an <see cref="IReplicatedDictionary{TKey, TValue}"/> that all nodes share. Values are serialized using
@@ -78,7 +79,7 @@ public static class ReplicatedDictionaryExtensions
     /// <param name="options">The size limits.</param>
     /// <inheritdoc cref="AddReplicatedDictionary{TKey, TValue}(
     /// IServiceCollection, string, Action{ReplicatedDictionaryOptions})"/>
-    /// <returns>The dictionary. Nothing is sent until it is first used.</returns>
+    /// <returns>The dictionary. Nothing is sent until the first operation.</returns>
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
     public static IReplicatedDictionary<TKey, TValue> OpenDictionary<TKey, TValue>(

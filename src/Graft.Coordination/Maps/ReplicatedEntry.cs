@@ -12,7 +12,7 @@ public sealed record ReplicatedEntry<TKey, TValue>(TKey Key, TValue Value, long 
 /// <summary>A change to a replicated dictionary.</summary>
 /// <param name="Kind">The kind of change.</param>
 /// <param name="Key">The key.</param>
-/// <param name="Entry">The new entry, or null if it was removed or has expired.</param>
+/// <param name="Entry">The new entry, or null after a removal or expiration.</param>
 /// <param name="HasSkipped">Whether earlier changes may have been missed.</param>
 /// <typeparam name="TKey">The key type.</typeparam>
 /// <typeparam name="TValue">The value type.</typeparam>

@@ -2,7 +2,7 @@ namespace Graft.Coordination;
 
 /// <summary>
 /// Blocks on asynchronous work, for framework interfaces that are synchronous. The work runs outside the caller's
-/// context, where its continuations would deadlock with the blocked thread.
+/// synchronization context, because continuations posted to that context would deadlock with the blocked thread.
 /// </summary>
 internal static class SyncOverAsync
 {

@@ -6,7 +6,7 @@ namespace Graft.Coordination;
 /// <summary>Defines an application's scheduled jobs. All nodes should define the same jobs.</summary>
 public sealed class GraftScheduleBuilder
 {
-    // Limited because every log entry about the job contains its name.
+    // Limited because every log entry about a job contains the name.
     private const int NameMax = 200;
 
     private readonly Dictionary<string, ScheduledJob> _jobs = new(StringComparer.Ordinal);
@@ -16,13 +16,15 @@ public sealed class GraftScheduleBuilder
     internal IReadOnlyCollection<ScheduledJob> Jobs => _jobs.Values;
 
     /// <summary>
-    /// Adds a job that runs at a fixed interval, starting one interval after it is first registered with the cluster.
+    /// Adds a job that runs at a fixed interval. The first run is one interval after the job is first registered with
+    /// the cluster.
     /// </summary>
     /// <param name="interval">The interval. Must be at least one second.</param>
     /// <param name="name">
-    /// The name under which the cluster tracks the job, so keep it stable. Must be unique and at most 200 characters.
+    /// The name under which the cluster tracks the job. Must be unique, stable across releases, and at most 200
+    /// characters long.
     /// </param>
-    /// <param name="run">Runs the job. The token is cancelled when the node loses leadership or stops.</param>
+    /// <param name="run">Runs the job. The token is canceled when the node loses leadership or stops.</param>
     /// <returns>This builder, for chaining.</returns>
     /// <exception cref="ArgumentException">
     /// The interval is too short, or the name is empty, too long or already used.
@@ -51,9 +53,10 @@ public sealed class GraftScheduleBuilder
     /// time runs once.
     /// </param>
     /// <param name="name">
-    /// The name under which the cluster tracks the job, so keep it stable. Must be unique and at most 200 characters.
+    /// The name under which the cluster tracks the job. Must be unique, stable across releases, and at most 200
+    /// characters long.
     /// </param>
-    /// <param name="run">Runs the job. The token is cancelled when the node loses leadership or stops.</param>
+    /// <param name="run">Runs the job. The token is canceled when the node loses leadership or stops.</param>
     /// <param name="timeZone">A time zone such as <c>Europe/Zurich</c>. The default is UTC.</param>
     /// <returns>This builder, for chaining.</returns>
     /// <exception cref="ArgumentException">
@@ -94,13 +97,16 @@ public sealed class GraftScheduleBuilder
         ArgumentNullException.ThrowIfNull(run);
         if (name.Length > NameMax)
         {
-            throw new ArgumentException($"The name has {name.Length} characters; {NameMax} are allowed.", nameof(name));
+            throw new ArgumentException(
+                $"A job name must be at most {NameMax} characters long, but this one has {name.Length}.",
+                nameof(name)
+            );
         }
 
         return _jobs.TryAdd(name, new ScheduledJob(name, times, run))
             ? this
             : throw new ArgumentException(
-                $"There is a job named '{name}' already. Give each one a name of its own.",
+                $"A job named '{name}' already exists. Job names must be unique.",
                 nameof(name)
             );
     }

@@ -7,6 +7,6 @@ public interface IGraftSchedule
     /// <param name="cancellation">Cancels the request.</param>
     /// <exception cref="ReadFailedException">The cluster didn't respond in time.</exception>
     /// <exception cref="RejectedException">This node has not started, or no node could be queried.</exception>
-    /// <exception cref="OperationCanceledException">The request was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The request was canceled.</exception>
     ValueTask<IReadOnlyList<JobStatus>> ListAsync(CancellationToken cancellation = default);
 }

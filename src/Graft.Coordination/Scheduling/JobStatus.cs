@@ -17,10 +17,10 @@ public sealed record JobStatus
     /// <summary>When the last run started, by the leader's clock.</summary>
     public DateTimeOffset? Began { get; init; }
 
-    /// <summary>When the last run finished, or null while it is running.</summary>
+    /// <summary>When the last run finished, or null while the run is in progress.</summary>
     public DateTimeOffset? Ended { get; init; }
 
-    /// <summary>The error of the last finished run, or null if it succeeded.</summary>
+    /// <summary>The error of the last finished run, or null if that run succeeded.</summary>
     public string? Failure { get; init; }
 
     /// <summary>The number of missed occurrences that the last run also covered.</summary>

@@ -33,13 +33,13 @@ internal abstract class JobTimes
             CronFormat format = fields == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard;
             return new CronTimes(CronExpression.Parse(expression, format), zone);
         }
-        catch (CronFormatException wrong)
+        catch (CronFormatException exception)
         {
             throw new ArgumentException(
-                $"'{expression}' is no cron expression: minute, hour, day of month, month and day of week were "
-                    + $"expected, as in '30 3 * * MON-FRI'. {wrong.Message}",
+                $"Invalid cron expression '{expression}'. Expected minute, hour, day of month, month and day of "
+                    + $"week, as in '30 3 * * MON-FRI'. {exception.Message}",
                 nameof(expression),
-                wrong
+                exception
             );
         }
     }
@@ -48,8 +48,8 @@ internal abstract class JobTimes
     {
         public override string ToString() => $"every {interval.ToString("c", CultureInfo.InvariantCulture)}";
 
-        // A start time in the future was written by a clock that ran ahead. It still determines the phase of the
-        // interval.
+        // The registration time may be in the future if the leader's clock ran ahead. That time still determines the
+        // phase of the interval.
         internal override DateTimeOffset? Next(DateTimeOffset after, DateTimeOffset since) =>
             At(since, CountOf(after, since) + 1);
 
@@ -62,8 +62,8 @@ internal abstract class JobTimes
             return left < 0 ? count - 1 : count;
         }
 
-        // Returns null beyond the calendar's range, since "never" may be written as the longest interval. Uses Int128,
-        // because multiplying a TimeSpan goes through a double.
+        // Returns null outside the range of DateTimeOffset, because an application may use TimeSpan.MaxValue to mean
+        // "never". Uses Int128, because multiplying a TimeSpan goes through a double and loses precision.
         private DateTimeOffset? At(DateTimeOffset since, long count)
         {
             Int128 ticks = since.UtcTicks + ((Int128)count * interval.Ticks);
@@ -81,9 +81,9 @@ internal abstract class JobTimes
         internal override DateTimeOffset? Next(DateTimeOffset after, DateTimeOffset since) =>
             expression.GetNextOccurrence(after, zone)?.ToUniversalTime();
 
-        // Cronos moves a time skipped by daylight saving after the gap when searching forwards, but before it when
-        // searching backwards (GetPreviousOccurrenceConsideringTimeZone). Last must agree with Next, or the job would
-        // run twice.
+        // For a time that daylight saving skips, Cronos returns an occurrence after the gap when searching forward, but
+        // before the gap when searching backward (GetPreviousOccurrenceConsideringTimeZone). Last must agree with Next,
+        // or the job would run twice.
         internal override DateTimeOffset? Last(DateTimeOffset until, DateTimeOffset since)
         {
             DateTimeOffset? last = expression.GetPreviousOccurrence(until, zone, inclusive: true)?.ToUniversalTime();

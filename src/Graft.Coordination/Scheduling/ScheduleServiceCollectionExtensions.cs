@@ -9,7 +9,7 @@ public static class ScheduleServiceCollectionExtensions
     /// <summary>Adds scheduled jobs. Each run takes place on one node, the leader.</summary>
     /// <remarks>
     /// May be called several times. <see cref="IGraftSchedule"/> reports the jobs' status. An application outside the
-    /// cluster can use it too, by omitting <paramref name="configure"/>.
+    /// cluster can also read the status, by calling this method without <paramref name="configure"/>.
     /// </remarks>
     /// <param name="services">The service collection.</param>
     /// <param name="configure">Defines the jobs.</param>

@@ -17,7 +17,7 @@ public sealed class ScheduledRun
     /// <summary>The job's name.</summary>
     public string Job { get; }
 
-    /// <summary>The scheduled time of this run, in UTC. It may have passed while no node was running.</summary>
+    /// <summary>The scheduled time of this run, in UTC. May be long past if no node was running at that time.</summary>
     public DateTimeOffset Due { get; }
 
     /// <summary>
@@ -32,8 +32,8 @@ public sealed class ScheduledRun
     public bool IsRepeated { get; }
 
     /// <summary>
-    /// The fencing token, which is higher than that of every earlier run. Send it with each change to another system,
-    /// and have that system reject older tokens.
+    /// The fencing token, which is higher than that of every earlier run. Send the token with each change to another
+    /// system, and have that system reject older tokens.
     /// </summary>
     public FencingNumber Fence { get; }
 

@@ -6,8 +6,8 @@ namespace Graft.Coordination;
 
 /// <summary>Runs an application's jobs on the leader.</summary>
 /// <remarks>
-/// Each run is recorded in the log before it starts and after it finishes. The next leader therefore knows which runs
-/// are due, which were missed, and which its predecessor left unfinished.
+/// The start and the end of each run are recorded in the log. The next leader therefore knows which runs are due, which
+/// were missed, and which the previous leader left unfinished.
 /// </remarks>
 internal sealed partial class Scheduler(
     IEnumerable<ScheduledJob> jobs,
@@ -23,19 +23,20 @@ internal sealed partial class Scheduler(
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    // The time that a cancelled run gets to finish before a warning is logged.
+    // The time that a canceled run gets to finish before a warning is logged.
     private static readonly TimeSpan CancelGracePeriod = TimeSpan.FromSeconds(10);
 
     // Well above the clock skew between leaders (NodeOptions.ClockBound).
     private static readonly TimeSpan ClockDifferenceMax = TimeSpan.FromMinutes(1);
 
-    // A deployment may take this long. Until then, a job that this application lacks may belong to a release being
-    // rolled out.
+    // A deployment may take this long. Until then, a job that this application doesn't define may belong to a release
+    // that is being rolled out.
     private static readonly TimeSpan RemovalDelay = TimeSpan.FromMinutes(10);
 
     private readonly ScheduledJob[] _jobs = [.. jobs];
 
-    // Each job's task from this node's latest leadership. A job that ignores cancellation blocks only its own next run.
+    // Each job's task from this node's latest term as leader. A job that ignores cancellation blocks only its own next
+    // run.
     private readonly Dictionary<string, Task> _running = new(StringComparer.Ordinal);
 
     internal override IEnumerable<string> Work => _jobs.Select(static job => $"The job '{job.Name}'");
@@ -68,9 +69,9 @@ internal sealed partial class Scheduler(
     {
         if (!before.IsCompleted)
         {
-            Task telling = WarnIfStuckAsync(turn.Job, before, ended);
+            Task warning = WarnIfStuckAsync(turn.Job, before, ended);
             await before;
-            await telling;
+            await warning;
         }
 
         while (!ended.IsCancellationRequested)
@@ -112,8 +113,8 @@ internal sealed partial class Scheduler(
         }
     }
 
-    // Marks jobs that this application no longer has as removed, so that they start afresh if they return. Otherwise
-    // all occurrences in between would count as missed.
+    // Marks jobs that this application no longer defines as removed, so that their schedule restarts if they are added
+    // again. Otherwise all occurrences in between would count as missed.
     private async Task ForgetRemovedAsync(FencingNumber term, GraftGroup group, CancellationToken ended)
     {
         List<(string, JobState)> known;
@@ -209,8 +210,8 @@ internal sealed partial class Scheduler(
                 return now;
             }
 
-            // Add a millisecond, because timers have millisecond resolution and one that fired early would be rearmed
-            // repeatedly.
+            // Add a millisecond, because timers have millisecond resolution, and a timer that fired early would be
+            // rearmed repeatedly.
             TimeSpan left = next - now + TimeSpan.FromMilliseconds(1);
             await Task.Delay(left < PollInterval ? left : PollInterval, coordination.Time, ended);
         }
@@ -257,7 +258,7 @@ internal sealed partial class Scheduler(
         {
             throw;
         }
-#pragma warning disable CA1031 // Application code may throw anything, and we record it.
+#pragma warning disable CA1031 // Application code may throw anything, and we record the failure.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -286,13 +287,13 @@ internal sealed partial class Scheduler(
             }
             catch (GraftException)
             {
-                // The command is safe to retry. If we lost leadership, the token ends the loop.
+                // The command is safe to retry. If we lost leadership, the cancellation token ends the loop.
                 await Task.Delay(RetryPause, coordination.Time, ended);
             }
         }
     }
 
-    /// <summary>One job during one leadership of this node.</summary>
+    /// <summary>One job during one of this node's terms as leader.</summary>
     private sealed record Turn(ScheduledJob Job, FencingNumber Term, GraftGroup Group)
     {
         internal ulong Node => Group.Leader?.Value ?? 0;
@@ -302,18 +303,18 @@ internal sealed partial class Scheduler(
 
     private static partial class Log
     {
-        [LoggerMessage(2004, LogLevel.Error, "The job {Job}, due at {Due}, has failed.")]
+        [LoggerMessage(2004, LogLevel.Error, "Scheduled job {Job}, due at {Due}, failed.")]
         internal static partial void Failed(ILogger logger, string job, DateTimeOffset due, Exception failure);
 
         [LoggerMessage(
             2006,
             LogLevel.Warning,
-            "A run of the job {Job} goes on, though its token was cancelled when this node didn't lead any more. The "
-                + "next one waits for its end."
+            "Scheduled job {Job} is still running, although its token was canceled when this node lost leadership. "
+                + "The next run is waiting for it to finish."
         )]
         internal static partial void Waiting(ILogger logger, string job);
 
-        [LoggerMessage(2007, LogLevel.Error, "The schedule can't go on with the job {Job}, and tries again soon.")]
+        [LoggerMessage(2007, LogLevel.Error, "Failed to schedule job {Job}. Retrying shortly.")]
         internal static partial void Broken(ILogger logger, string job, Exception failure);
     }
 }

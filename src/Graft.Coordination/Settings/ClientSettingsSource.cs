@@ -1,15 +1,15 @@
 namespace Graft.Coordination;
 
 /// <summary>
-/// The settings source for an application that is not a node. It loads the settings before the host is built.
+/// The settings source for an application that is not a node. Loads the settings before the host is built.
 /// </summary>
 /// <param name="connect">Connects to the cluster.</param>
-/// <param name="patience">How long to wait for the initial values.</param>
+/// <param name="timeout">How long to wait for the initial values.</param>
 /// <param name="addresses">The cluster's addresses, for error messages.</param>
 /// <param name="isOptional">Whether the application may start without the settings.</param>
 internal sealed class ClientSettingsSource(
     Func<GraftCoordination> connect,
-    TimeSpan patience,
+    TimeSpan timeout,
     string addresses,
     bool isOptional
 ) : SettingsSource
@@ -40,8 +40,8 @@ internal sealed class ClientSettingsSource(
             End();
             throw new RejectedException(
                 RejectReason.TimedOut,
-                $"No node at {addresses} has sent its settings within {patience}. "
-                    + "Start its nodes first, or make this source optional."
+                $"Timed out after {timeout} loading settings from the cluster at {addresses}. "
+                    + "Start the nodes first, or make this configuration source optional."
             );
         }
     }
@@ -59,7 +59,7 @@ internal sealed class ClientSettingsSource(
     {
         try
         {
-            await done.WaitAsync(patience, SuspendAwareTime.Instance, CancellationToken.None);
+            await done.WaitAsync(timeout, SuspendAwareTime.Instance, CancellationToken.None);
             return true;
         }
         catch (TimeoutException)
@@ -70,7 +70,7 @@ internal sealed class ClientSettingsSource(
 
     private async Task WatchAsync(TaskCompletionSource isRead, CancellationToken over)
     {
-        // Leave the thread that builds the configuration.
+        // Don't continue on the thread that builds the configuration.
         await Task.Yield();
         await using GraftCoordination coordination = connect();
         while (!over.IsCancellationRequested)
@@ -87,7 +87,7 @@ internal sealed class ClientSettingsSource(
             {
                 return;
             }
-#pragma warning disable CA1031 // There is no logger yet and nothing awaits this, so keep the values and retry.
+#pragma warning disable CA1031 // No logger exists yet and nothing awaits this task, so keep the values and retry.
             catch (Exception)
 #pragma warning restore CA1031
             {

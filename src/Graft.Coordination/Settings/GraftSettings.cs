@@ -22,7 +22,8 @@ internal sealed class GraftSettings(GraftCoordination coordination) : IGraftSett
         var write = new MapWrite();
         foreach ((string key, string? value) in values)
         {
-            // Also store the key in its original case, because a dictionary bound to a section takes its keys from it.
+            // Also store the key in the original case, because a dictionary that is bound to a configuration section
+            // takes its keys from the section.
             FieldWriter content = new FieldWriter().Text(key).Flag(value is not null).Text(value ?? "");
             write.Set(NormalizeKey(key), content.Written.Span, default, null);
         }

@@ -2,9 +2,9 @@ namespace Graft.Coordination;
 
 /// <summary>Modifies the settings that all nodes share. Read them like any other configuration.</summary>
 /// <remarks>
-/// <c>IOptionsMonitor</c> and <c>IOptionsSnapshot</c> see a change on every node shortly afterwards. A write throws
-/// <see cref="RejectedException"/> if it had no effect, and <see cref="UnknownOutcomeException"/> if it may have taken
-/// effect.
+/// <c>IOptionsMonitor</c> and <c>IOptionsSnapshot</c> see a change on every node shortly afterward. A write that had no
+/// effect throws <see cref="RejectedException"/>, and a write whose outcome is unknown throws
+/// <see cref="UnknownOutcomeException"/>.
 /// </remarks>
 public interface IGraftSettings
 {

@@ -32,7 +32,11 @@ internal sealed partial class SettingsFeed(GraftSettings settings, SettingsSourc
 
     private static partial class Log
     {
-        [LoggerMessage(1501, LogLevel.Warning, "The cluster's settings can't be read, and stay as they are. {Reason}")]
+        [LoggerMessage(
+            1501,
+            LogLevel.Warning,
+            "Failed to read the cluster's settings. Keeping the current values. {Reason}"
+        )]
         internal static partial void NotWatched(ILogger logger, string reason, Exception? bug);
     }
 }

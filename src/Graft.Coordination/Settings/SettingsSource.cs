@@ -3,7 +3,7 @@ using Microsoft.Extensions.Configuration;
 namespace Graft.Coordination;
 
 /// <summary>
-/// A configuration source for the cluster's settings. It is empty until the first values are supplied.
+/// A configuration source for the cluster's settings. Empty until the first values are supplied.
 /// </summary>
 internal class SettingsSource : IConfigurationSource
 {

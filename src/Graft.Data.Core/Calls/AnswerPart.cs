@@ -2,9 +2,9 @@ using Graft.Sqlite;
 
 namespace Graft.Data;
 
-/// <summary>The response to a run of a command's statements that were sent together.</summary>
+/// <summary>The response to consecutive statements of a command that were sent in one request.</summary>
 /// <param name="Statements">The statements.</param>
-/// <param name="First">The response, or its first chunk.</param>
+/// <param name="First">The whole response, or the first chunk of a large one.</param>
 /// <param name="Rest">The remaining chunks, or null if there are none.</param>
 internal sealed record AnswerPart(
     IReadOnlyList<SentStatement> Statements,
@@ -19,28 +19,28 @@ internal sealed record AnswerPart(
 
     /// <summary>Reads the first chunk of a response.</summary>
     /// <exception cref="GraftException">The node that holds the response is unreachable.</exception>
-    internal static async Task<AnswerPart> TakeAsync(IReadOnlyList<SentStatement> statements, SqlStream answer)
+    internal static async Task<AnswerPart> TakeAsync(IReadOnlyList<SentStatement> statements, SqlStream response)
     {
-        var unwanted = new CancellationTokenSource();
-        IAsyncEnumerator<SqlAnswer> pieces = answer.Pieces.GetAsyncEnumerator(unwanted.Token);
-        if (!await pieces.MoveNextAsync())
+        var fetchCancellation = new CancellationTokenSource();
+        IAsyncEnumerator<SqlAnswer> chunks = response.Pieces.GetAsyncEnumerator(fetchCancellation.Token);
+        if (!await chunks.MoveNextAsync())
         {
-            await pieces.DisposeAsync();
-            unwanted.Dispose();
+            await chunks.DisposeAsync();
+            fetchCancellation.Dispose();
             return new AnswerPart(statements, new SqlAnswer([], 0, null));
         }
 
         // A short response has one chunk, and its enumerator completes synchronously.
-        SqlAnswer first = pieces.Current;
-        Task<bool> next = pieces.MoveNextAsync().AsTask();
+        SqlAnswer first = chunks.Current;
+        Task<bool> next = chunks.MoveNextAsync().AsTask();
         if (next.IsCompletedSuccessfully && !await next)
         {
-            await pieces.DisposeAsync();
-            unwanted.Dispose();
+            await chunks.DisposeAsync();
+            fetchCancellation.Dispose();
             return new AnswerPart(statements, first);
         }
 
-        return new AnswerPart(statements, first, new RemainingChunks(pieces, next, unwanted));
+        return new AnswerPart(statements, first, new RemainingChunks(chunks, next, fetchCancellation));
     }
 
     /// <summary>Creates the exception for a failure in the response, identifying the failed statement.</summary>

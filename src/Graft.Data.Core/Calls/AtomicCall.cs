@@ -16,18 +16,18 @@ internal static class AtomicCall
     /// <summary>Executes the statements and rolls all of them back if one fails.</summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="statements">The statements.</param>
-    /// <param name="answerBytesMax">The maximum size of the response, in bytes.</param>
+    /// <param name="responseBytesMax">The maximum size of the response, in bytes.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     internal static async Task<SqlAnswer> RunAsync(
         SqlTransaction transaction,
         IReadOnlyList<SqlStatement> statements,
-        int answerBytesMax,
+        int responseBytesMax,
         CancellationToken cancellation
     )
     {
         var request = new SqlRequest([Begin, .. statements, End]) { AllOrNothing = true };
-        SqlAnswer answer = await transaction.ExecuteAsync(request, answerBytesMax, cancellation);
-        if (answer is { Refusal: null, FirstFailure: not null })
+        SqlAnswer response = await transaction.ExecuteAsync(request, responseBytesMax, cancellation);
+        if (response is { Refusal: null, FirstFailure: not null })
         {
             await transaction.ExecuteAsync(
                 new SqlRequest([new SqlStatement($"ROLLBACK TO {Savepoint}"), End]),
@@ -35,21 +35,21 @@ internal static class AtomicCall
             );
         }
 
-        return Part(answer, 1, statements.Count);
+        return Part(response, 1, statements.Count);
     }
 
     /// <summary>Extracts the results for a range of a request's statements.</summary>
-    /// <param name="answer">The whole response.</param>
+    /// <param name="response">The whole response.</param>
     /// <param name="first">The index of the first statement.</param>
     /// <param name="count">The number of statements.</param>
-    internal static SqlAnswer Part(SqlAnswer answer, int first, int count) =>
+    internal static SqlAnswer Part(SqlAnswer response, int first, int count) =>
         first == 0
-            ? answer
-            : answer with
+            ? response
+            : response with
             {
                 Results =
                 [
-                    .. answer
+                    .. response
                         .Results.Where(result =>
                             result.Item < 0 || (result.Item >= first && result.Item < first + count)
                         )

@@ -11,7 +11,7 @@ internal sealed class CallSerializer
     private bool _isTaken;
 
     /// <summary>Runs a call after all earlier calls have completed.</summary>
-    /// <param name="call">The call. It must not make another call on the same connection.</param>
+    /// <param name="call">The call, which must not make another call on the same connection.</param>
     /// <param name="cancellation">Cancels the wait for the earlier calls.</param>
     internal Task<T> RunAsync<T>(Func<Task<T>> call, CancellationToken cancellation = default)
     {
@@ -68,7 +68,7 @@ internal sealed class CallSerializer
         {
             while (_waiting.TryDequeue(out TaskCompletionSource? next))
             {
-                // Skip waiters that were cancelled.
+                // Skip waiters that were canceled.
                 if (next.TrySetResult())
                 {
                     return;

@@ -7,7 +7,7 @@ using Graft.Sqlite;
 namespace Graft.Data;
 
 /// <summary>
-/// The client shared by all connections of a data source, with the timeout and retry rules for calling it.
+/// The client shared by all connections of a data source, with the timeout and retry rules for calls to the cluster.
 /// </summary>
 internal sealed class Cluster : IAsyncDisposable
 {
@@ -29,7 +29,9 @@ internal sealed class Cluster : IAsyncDisposable
     /// <summary>Creates the client without connecting.</summary>
     /// <param name="settings">The connection settings.</param>
     /// <param name="time">The clock that measures the time since the last response.</param>
-    /// <param name="seams">The client's environment, or null for the real one.</param>
+    /// <param name="seams">
+    /// The client's network, clock and random seed in a simulation, or null for the real ones.
+    /// </param>
     /// <exception cref="ArgumentException">The settings specify no node or are inconsistent.</exception>
     internal Cluster(GraftConnectionStringBuilder settings, TimeProvider time, ClientSeams? seams = null)
     {
@@ -38,7 +40,7 @@ internal sealed class Cluster : IAsyncDisposable
         if (settings.Addresses.Count == 0)
         {
             throw new ArgumentException(
-                "The connection string names no node. Add one: Host=node1:8080.",
+                "The connection string must specify at least one node, for example Host=node1:8080.",
                 nameof(settings)
             );
         }
@@ -46,7 +48,7 @@ internal sealed class Cluster : IAsyncDisposable
         if (settings.Token.Length > 0 && settings.Username.Length > 0)
         {
             throw new ArgumentException(
-                "The connection string has a Token and a Username. Leave one of them out.",
+                "The connection string must not specify both Token and Username. Remove one of them.",
                 nameof(settings)
             );
         }
@@ -54,7 +56,7 @@ internal sealed class Cluster : IAsyncDisposable
         if ((settings.Username.Length > 0) != (settings.Password.Length > 0))
         {
             throw new ArgumentException(
-                "The connection string needs both Username and Password, or none of them.",
+                "The connection string must specify both Username and Password, or neither.",
                 nameof(settings)
             );
         }
@@ -92,7 +94,7 @@ internal sealed class Cluster : IAsyncDisposable
             _ => ReadConsistency.Linearizable,
         };
 
-    /// <summary>The cluster id, or zero until a node has responded.</summary>
+    /// <summary>The cluster ID, or zero until a node has responded.</summary>
     internal ClusterId Id => _client.Cluster;
 
     /// <summary>Whether a node has responded recently enough that no probe is needed.</summary>
@@ -107,12 +109,13 @@ internal sealed class Cluster : IAsyncDisposable
         {
             await _client.DescribeAsync(timeout, cancellation);
         }
-        catch (ReadFailedException silent)
+        catch (ReadFailedException exception)
         {
             throw new ReadFailedException(
-                silent.Reason,
-                $"no node has answered within {timeout.TotalSeconds} s. The connection string names {_settings.Host}. "
-                    + silent.Message
+                exception.Reason,
+                $"no node responded within {timeout.TotalSeconds} s. The connection string specifies "
+                    + $"Host={_settings.Host}. "
+                    + exception.Message
             );
         }
 
@@ -126,9 +129,9 @@ internal sealed class Cluster : IAsyncDisposable
     /// <exception cref="GraftException">No node responded.</exception>
     internal async Task<SqlStream> QueryAsync(SqlQuery query, TimeSpan timeout, CancellationToken cancellation) =>
         await SqlStream.ReadAsync(
-            async (ask, level, cancel) =>
+            async (encodedQuery, level, cancel) =>
             {
-                QueryResult result = await _client.QueryAsync(ask, level, ForRead(timeout), cancel);
+                QueryResult result = await _client.QueryAsync(encodedQuery, level, ForRead(timeout), cancel);
                 RecordResponse();
                 return result;
             },
@@ -137,7 +140,7 @@ internal sealed class Cluster : IAsyncDisposable
             cancellation
         );
 
-    /// <summary>Executes statements as a replicated write that takes effect once.</summary>
+    /// <summary>Executes statements as a replicated write that is applied at most once.</summary>
     /// <param name="request">The statements.</param>
     /// <param name="timeout">The timeout.</param>
     /// <param name="cancellation">Cancels the wait.</param>
@@ -151,7 +154,7 @@ internal sealed class Cluster : IAsyncDisposable
         {
             result = await WriteOnceAsync(command, timeout, cancellation);
         }
-        catch (RejectedException large) when (large.Reason == RejectReason.TooLarge)
+        catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge)
         {
             result = await SqlParts.SendAsync(command, async (part, _) =>
                 await WriteOnceAsync(part, timeout, cancellation)
@@ -226,7 +229,7 @@ internal sealed class Cluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Retires the client. Its sockets close once no connection uses it.</summary>
+    /// <summary>Retires the client. The sockets close once no connection uses the client.</summary>
     public ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -239,8 +242,8 @@ internal sealed class Cluster : IAsyncDisposable
 
     private static string? OrNull(string text) => text.Length > 0 ? text : null;
 
-    // The client gives one node half of the timeout and then restarts on another. Each half must cover the query's full
-    // timeout, plus a moment for the node to report that it expired.
+    // The client gives one node half of the call's timeout and then restarts the query on another node. Each half must
+    // cover the query's full timeout, plus some time for the node to report that the query timed out.
     private static TimeSpan ForRead(TimeSpan timeout)
     {
         TimeSpan whole = (timeout + TimeSpan.FromSeconds(2)) * 2;
@@ -265,13 +268,13 @@ internal sealed class Cluster : IAsyncDisposable
         {
             try
             {
-                // Resolving fences the write: if it has not taken effect by now, it never will and is reported as
-                // rejected.
+                // Resolving fences the write: a write that has not been applied by now never will be, and is reported
+                // as rejected.
                 result = await _client.ResolveAsync(unknown.Write, ResolveTimeout, cancellation);
             }
             catch (OperationCanceledException)
             {
-                // Cancellation implies that the write had no effect, which we don't know here. Report the unknown
+                // Callers assume that a canceled write had no effect, which we don't know here. Report the unknown
                 // outcome instead.
                 ExceptionDispatchInfo.Throw(unknown);
                 throw;

@@ -5,7 +5,7 @@ namespace Graft.Data;
 /// <summary>Provides the shared client to connections as they open.</summary>
 /// <param name="settings">The connection settings.</param>
 /// <param name="time">The clock, or null for the system clock.</param>
-/// <param name="seams">The client's environment, or null for the real one.</param>
+/// <param name="seams">The client's network, clock and random seed in a simulation, or null for the real ones.</param>
 internal sealed class ClusterSource(
     GraftConnectionStringBuilder settings,
     TimeProvider? time = null,
@@ -20,7 +20,8 @@ internal sealed class ClusterSource(
     private bool _isDisposed;
 
     /// <summary>
-    /// Returns a client to which a node has recently responded. The caller must release it when done.
+    /// Returns a client to which a node has recently responded. The caller must call <see cref="Cluster.LeaveAsync"/>
+    /// when done.
     /// </summary>
     /// <exception cref="ArgumentException">The settings specify no node or are inconsistent.</exception>
     /// <exception cref="GraftException">No node responded, or authentication failed.</exception>
@@ -68,7 +69,7 @@ internal sealed class ClusterSource(
         }
     }
 
-    // Creates an unpooled client and retires it immediately, so that its sockets close with its only connection.
+    // Creates an unpooled client and retires it immediately, so that the sockets close along with the only connection.
     private async Task<Cluster> ConnectUnpooledAsync(CancellationToken cancellation)
     {
         Cluster own;
@@ -115,13 +116,13 @@ internal sealed class ClusterSource(
             );
             return true;
         }
-        catch (GraftException away)
+        catch (GraftException exception)
             when (known.Id != default
-                && away is ReadFailedException or RejectedException { Reason: RejectReason.OtherCluster }
+                && exception is ReadFailedException or RejectedException { Reason: RejectReason.OtherCluster }
             )
         {
-            // A client is bound to one cluster so that writes cannot go astray, but another cluster may now have these
-            // addresses. A newly opened connection uses whichever cluster is there, as it would after an application
+            // A client is bound to one cluster so that writes can't reach the wrong one, but another cluster may now
+            // have these addresses. A newly opened connection uses whichever cluster is there, as after an application
             // restart.
             return false;
         }
@@ -140,7 +141,7 @@ internal sealed class ClusterSource(
             throw;
         }
 
-        // If the cluster is the same, it was only temporarily unreachable, so keep the existing client.
+        // If the cluster ID is unchanged, the cluster was only temporarily unreachable, so keep the existing client.
         Cluster newest;
         lock (_gate)
         {

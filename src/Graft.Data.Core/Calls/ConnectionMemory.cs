@@ -3,8 +3,9 @@ using Graft.Sqlite;
 namespace Graft.Data;
 
 /// <summary>
-/// The per-connection state that SQLite keeps between commands. It survives closing the connection, because Dapper and
-/// Entity Framework open and close the connection for each command. Microsoft's provider likewise keeps it in its pool.
+/// The per-connection state that SQLite keeps between commands. The state survives closing the connection, because
+/// Dapper and Entity Framework open and close the connection for each command. Microsoft's provider likewise keeps this
+/// state in pooled connections.
 /// </summary>
 internal sealed class ConnectionMemory
 {
@@ -14,8 +15,8 @@ internal sealed class ConnectionMemory
     private bool _hasForgotten;
 
     /// <summary>
-    /// The query that reads this state from the node of an open transaction. Normally the state arrives at the end of
-    /// each response, but a large response may not be read to its end.
+    /// The query that reads this state from the node that runs an open transaction. Normally the state arrives at the
+    /// end of each response, but a large response may not be read completely.
     /// </summary>
     internal static SqlStatement StateQuery { get; } = new("SELECT last_insert_rowid(), changes(), total_changes()");
 
@@ -26,8 +27,8 @@ internal sealed class ConnectionMemory
     internal long LastRowId =>
         _lastRowId
         ?? throw new InvalidOperationException(
-            "last_insert_rowid() tells of the rows that this GraftConnection has inserted, and it knows of none. Ask the "
-                + "object that has inserted them, or write INSERT … RETURNING with the name of the column."
+            "last_insert_rowid() is unavailable, because this GraftConnection has no record of an inserted row. "
+                + "Use the connection that inserted the row, or use INSERT … RETURNING with the column name."
         );
 
     /// <summary>The value of <c>changes()</c>.</summary>
@@ -39,7 +40,10 @@ internal sealed class ConnectionMemory
 
     /// <summary>Creates the exception for a function whose value is unknown.</summary>
     internal static InvalidOperationException Lost(string function) =>
-        new($"{function} isn't known: the node was lost that had the connection's last transaction.");
+        new(
+            $"{function} is unavailable, because this connection's last transaction was lost before the value could "
+                + "be read from the node."
+        );
 
     /// <summary>Records the effect of a statement that modifies rows.</summary>
     /// <param name="rows">The number of rows changed.</param>
@@ -53,11 +57,11 @@ internal sealed class ConnectionMemory
     }
 
     /// <summary>Records the result of <see cref="StateQuery"/>.</summary>
-    /// <param name="answer">The response.</param>
+    /// <param name="response">The response.</param>
     /// <param name="totalBefore">The number of rows that the connection had changed before the transaction.</param>
-    internal void Record(SqlAnswer answer, long? totalBefore)
+    internal void Record(SqlAnswer response, long? totalBefore)
     {
-        if (answer.Results is [SqlRows { Count: 1 } rows, ..])
+        if (response.Results is [SqlRows { Count: 1 } rows, ..])
         {
             _lastRowId = rows[0][0].Integer is not 0 and var row ? row : _lastRowId;
             (_changes, TotalChanges) = (rows[0][1].Integer, totalBefore + rows[0][2].Integer);

@@ -3,8 +3,8 @@ using Graft.Sqlite;
 namespace Graft.Data;
 
 /// <summary>
-/// Executes a write whose response is larger than the log allows. It runs in a transaction of its own, where response
-/// size is not limited.
+/// Executes a write whose response is larger than the log allows. The write runs in a separate interactive transaction,
+/// where response size is not limited.
 /// </summary>
 /// <param name="cluster">The client.</param>
 /// <param name="options">The transaction options.</param>
@@ -47,7 +47,8 @@ internal sealed class LongWrite(
         SqlStatement[] texts = [.. statements.Select(static each => each.Statement)];
         if (texts.Any(static each => each.ExpectedRowCount is not null))
         {
-            // A request with expected row counts rolls itself back on failure and cannot contain savepoints.
+            // A request with expected row counts is rolled back automatically on failure, and cannot contain
+            // savepoints.
             SqlAnswer whole = await transaction.ExecuteAsync(new SqlRequest(texts), Session.ReadBytesMax, cancellation);
             if (whole.FirstFailure is null)
             {
@@ -57,37 +58,37 @@ internal sealed class LongWrite(
             return new AnswerPart(statements, whole);
         }
 
-        // An error may come long after the first chunk. To detect one, end the request with a savepoint, which exists
-        // only if all statements succeeded.
-        SqlStream answer = await transaction.StreamAsync(
+        // An error may come long after the first chunk. To detect errors early, end the request with a savepoint, which
+        // exists only if all statements succeeded.
+        SqlStream response = await transaction.StreamAsync(
             new SqlRequest([.. texts, AtomicCall.Begin]) { AllOrNothing = true },
             cancellation
         );
-        SqlAnswer mark = await transaction.ExecuteAsync(
+        SqlAnswer savepointCheck = await transaction.ExecuteAsync(
             new SqlRequest([ConnectionMemory.StateQuery, AtomicCall.End]),
             cancellation
         );
-        if (mark.FirstFailure is null)
+        if (savepointCheck.FirstFailure is null)
         {
             await transaction.CommitAsync(default, CancellationToken.None);
-            memory.Record(mark, memory.TotalChanges);
-            answer = answer with { Pieces = ReadCommittedAsync(answer.Pieces, CancellationToken.None) };
+            memory.Record(savepointCheck, memory.TotalChanges);
+            response = response with { Pieces = ReadCommittedAsync(response.Pieces, CancellationToken.None) };
         }
 
-        return await AnswerPart.TakeAsync([.. statements, MarkOf(statements[0])], answer);
+        return await AnswerPart.TakeAsync([.. statements, MarkOf(statements[0])], response);
     }
 
     /// <summary>
-    /// Wraps the response of committed statements. If the rest of it is lost, the error shows that they must not be
-    /// retried.
+    /// Wraps the response of committed statements. If later chunks are lost, the exception indicates that the
+    /// statements were applied and must not be retried.
     /// </summary>
     internal static IAsyncEnumerable<SqlAnswer> ReadCommittedAsync(
-        IAsyncEnumerable<SqlAnswer> pieces,
+        IAsyncEnumerable<SqlAnswer> chunks,
         CancellationToken cancellation
     ) =>
-        AnswerPieces.OnFailureAsync(
-            pieces,
-            static lost => throw new UnknownOutcomeException(lost.Message, default) { IsAnswerLost = true },
+        ResponseChunks.OnFailureAsync(
+            chunks,
+            static exception => throw new UnknownOutcomeException(exception.Message, default) { IsAnswerLost = true },
             cancellation
         );
 

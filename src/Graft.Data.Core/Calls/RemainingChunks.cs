@@ -3,13 +3,13 @@ using Graft.Sqlite;
 namespace Graft.Data;
 
 /// <summary>The chunks of a response after the first.</summary>
-/// <param name="pieces">The chunk enumerator.</param>
+/// <param name="chunks">The chunk enumerator.</param>
 /// <param name="next">The pending fetch of the next chunk.</param>
-/// <param name="unwanted">Cancels the pending fetch.</param>
+/// <param name="fetchCancellation">Cancels the pending fetch.</param>
 internal sealed class RemainingChunks(
-    IAsyncEnumerator<SqlAnswer> pieces,
+    IAsyncEnumerator<SqlAnswer> chunks,
     Task<bool> next,
-    CancellationTokenSource unwanted
+    CancellationTokenSource fetchCancellation
 ) : IAsyncDisposable
 {
     private Task<bool>? _next = next;
@@ -25,15 +25,15 @@ internal sealed class RemainingChunks(
             return null;
         }
 
-        SqlAnswer piece = pieces.Current;
-        _next = pieces.MoveNextAsync().AsTask();
-        return piece;
+        SqlAnswer chunk = chunks.Current;
+        _next = chunks.MoveNextAsync().AsTask();
+        return chunk;
     }
 
     /// <summary>Cancels the fetch of the next chunk. No further chunks arrive.</summary>
-    internal void Cancel() => unwanted.Cancel();
+    internal void Cancel() => fetchCancellation.Cancel();
 
-    /// <summary>Makes the node discard the unread chunks, even if it is still producing the next one.</summary>
+    /// <summary>Makes the node discard the unread chunks, even while the next one is still being produced.</summary>
     public async ValueTask DisposeAsync()
     {
         // CancelAsync would continue on another context.
@@ -42,12 +42,12 @@ internal sealed class RemainingChunks(
         {
             await (_next ?? Task.CompletedTask);
         }
-        catch (Exception unheard) when (FailureMap.CanMap(unheard) || unheard is OperationCanceledException)
+        catch (Exception exception) when (FailureMap.CanMap(exception) || exception is OperationCanceledException)
         {
             // The result is no longer needed.
         }
 
-        await pieces.DisposeAsync();
-        unwanted.Dispose();
+        await chunks.DisposeAsync();
+        fetchCancellation.Dispose();
     }
 }

@@ -4,15 +4,15 @@ using Graft.Sqlite;
 
 namespace Graft.Data;
 
-/// <summary>A statement in the form in which it was sent.</summary>
+/// <summary>A statement as sent to the cluster.</summary>
 /// <param name="Bound">The original statement.</param>
 /// <param name="Replaced">
 /// The function calls that only the client can evaluate, and the SQL text substituted for them.
 /// </param>
 internal sealed record SentStatement(BoundStatement Bound, IReadOnlyList<(string Call, string Value)> Replaced)
 {
-    // SQLite accepts leading zeros and names an unaliased column after its expression, so this prefix lets us restore
-    // the original column name.
+    // A recognizable prefix for substituted numbers. SQLite accepts leading zeros and names an unaliased column after
+    // its expression, so the prefix lets us restore the original column name.
     private const string Mark = "00000000000000000000000";
 
     /// <summary>The statement to send.</summary>
@@ -48,7 +48,7 @@ internal sealed record SentStatement(BoundStatement Bound, IReadOnlyList<(string
         return new SentStatement(bound, replaced) { Statement = Make(sql.ToString(), bound) };
     }
 
-    /// <summary>Formats a number with a prefix that makes it recognizable in a column name.</summary>
+    /// <summary>Formats a number with a prefix that is recognizable in a column name.</summary>
     internal static string Write(long value)
     {
         string written = string.Create(CultureInfo.InvariantCulture, $"{Mark}{Math.Abs(value)}");

@@ -3,7 +3,7 @@ using Graft.Sqlite;
 
 namespace Graft.Data;
 
-/// <summary>The state of an open connection: its transaction and its emulated SQLite connection state.</summary>
+/// <summary>The state of an open connection: the transaction and the emulated SQLite connection state.</summary>
 /// <param name="cluster">The client.</param>
 /// <param name="memory">The state carried over from when the connection was last open.</param>
 internal sealed class Session(Cluster cluster, ConnectionMemory memory)
@@ -17,7 +17,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     internal const int ReadBytesMax = (16 << 20) - (64 << 10);
     private const int WriteBytesMax = 1 << 20;
 
-    // The timeout for notifying the node of a rollback. An unreachable node rolls back on its own.
+    // The timeout for notifying the node of a rollback. An unreachable node rolls back automatically.
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
 
     private bool? _foreignKeys = cluster.Settings.ForeignKeys;
@@ -31,7 +31,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
     private bool _sendsRowId;
 
     /// <summary>
-    /// Whether a transaction has begun and the user has not yet ended it. It may already be lost on the node.
+    /// Whether a transaction has begun and the user has not ended it yet. The node may already have lost the
+    /// transaction.
     /// </summary>
     internal bool IsInTransaction { get; private set; }
 
@@ -43,8 +44,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             // The transaction begins in the same call as its first statement.
             IsDeferred = true,
 
-            // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction for this
-            // long.
+            // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction for
+            // this long.
             IdleMax = TimeSpan.FromMinutes(2),
             StepBudget = SqlRequest.StepBudgetMax,
         };
@@ -69,9 +70,9 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         (_transaction, _failure, _totalBefore) = (null, null, memory.TotalChanges);
     }
 
-    /// <summary>Commits the transaction. Cannot be cancelled, because the outcome would then be unknown.</summary>
+    /// <summary>Commits the transaction. Cannot be canceled, because the outcome would then be unknown.</summary>
     /// <remarks>
-    /// Calling it again after a failure reports the same failure. If the outcome was unknown, it is resolved first, so
+    /// Calling this method again after a failure reports the same failure. An unknown outcome is resolved first, so
     /// that a second failure is not mistaken for proof that nothing was committed.
     /// </remarks>
     /// <exception cref="GraftException">The transaction was not committed, or the outcome is unknown.</exception>
@@ -108,9 +109,9 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         IsInTransaction = false;
     }
 
-    /// <summary>Rolls back the transaction, even if it is already lost.</summary>
+    /// <summary>Rolls back the transaction, even if the node has already lost it.</summary>
     /// <exception cref="GraftException">
-    /// An earlier commit that reported a failure did take effect, or its outcome is unknown.
+    /// An earlier commit that reported a failure was in fact applied, or has an unknown outcome.
     /// </exception>
     internal async Task RollbackAsync()
     {
@@ -178,8 +179,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             }
             catch (GraftSqlException failed) when (failed.StatementIndex is not null)
             {
-                // The request had no effect. SQLite would leave the transaction open with the statements before the
-                // error applied, so run them again that way.
+                // The request had no effect. SQLite would leave the transaction open, with the statements before the
+                // error applied, so run the statements again in an interactive transaction.
             }
         }
 
@@ -233,7 +234,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
 
             if (!IsInTransaction && parts[^1].HasWritten)
             {
-                // Callers assume that a cancelled command had no effect, so ignore cancellation once a write has
+                // Callers assume that a canceled command had no effect, so ignore cancellation once a write has
                 // committed.
                 cancellation = CancellationToken.None;
             }
@@ -282,7 +283,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         CancellationToken cancellation
     )
     {
-        // PRAGMA foreign_keys is per-connection state. SQLite ignores it within a transaction
+        // PRAGMA foreign_keys is per-connection state. SQLite ignores the pragma within a transaction
         // (https://sqlite.org/pragma.html#pragma_foreign_keys).
         if (statements.All(static each => each.Text.ForeignKeys is not null))
         {
@@ -290,12 +291,13 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             return Done(statements);
         }
 
-        // Only the cluster knows whether they are on: ON has no effect if it doesn't enforce them.
-        if (_foreignKeys is false && statements is [{ Text.IsForeignKeys: true } question])
+        // Respond locally only if foreign keys are off. Only the cluster knows whether they are on, because ON has no
+        // effect in a cluster that doesn't enforce them.
+        if (_foreignKeys is false && statements is [{ Text.IsForeignKeys: true } pragma])
         {
             SqlValue[] value = [SqlValue.FromInteger(0)];
             return new AnswerPart(
-                [new SentStatement(question, [])],
+                [new SentStatement(pragma, [])],
                 new SqlAnswer([new SqlRows(0, [new SqlColumn("foreign_keys", "", "")], value, 0, 0)], 0, null)
             );
         }
@@ -336,7 +338,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
 
     private List<SentStatement> Prepare(IReadOnlyList<BoundStatement> statements)
     {
-        // The node itself tracks the changes made by earlier statements of the same request or transaction.
+        // The node tracks the changes made by earlier statements of the same request or transaction.
         bool knowsChanges = IsInTransaction && _hasChanged;
         bool knowsRow = IsInTransaction && _hasInserted;
         long? totalBefore = IsInTransaction ? _totalBefore : memory.TotalChanges;
@@ -355,14 +357,14 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
 
         return sent;
 
-        string? ValueOf(SessionValue value, bool isMoving)
+        string? ValueOf(SessionValue value, bool insertsSeveralRows)
         {
             switch (value)
             {
                 case SessionValue.LastRowId when !knowsRow:
-                    _sendsRowId |= isMoving;
+                    _sendsRowId |= insertsSeveralRows;
                     string row = SentStatement.Write(memory.LastRowId);
-                    return isMoving ? null : row;
+                    return insertsSeveralRows ? null : row;
                 case SessionValue.Changes when !knowsChanges:
                     return SentStatement.Write(memory.Changes);
                 case SessionValue.TotalChanges:
@@ -379,7 +381,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         }
     }
 
-    // Adds a parameter to the first statement that sets the initial value of last_insert_rowid()
+    // Adds a parameter to the first statement. The parameter sets the initial value of last_insert_rowid()
     // (docs/internals/sqlite.md, D5).
     private IReadOnlyList<SqlStatement> WithLastRowId(IReadOnlyList<SqlStatement> statements) =>
         !_sendsRowId
@@ -418,7 +420,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         CancellationToken cancellation
     )
     {
-        // The pragma applies to the rest of its request. VACUUM must be the only statement in a request.
+        // The foreign_keys pragma applies to the rest of the request. Omit the pragma for VACUUM, which must be the
+        // only statement in a request.
         bool isAlone = statements is [{ Bound.Text.Kind: StatementKind.Vacuum }];
         SqlStatement[] switches =
             _foreignKeys is { } areOn && !isAlone
@@ -429,12 +432,12 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             AllOrNothing = true,
             AnswerBytesMax = WriteBytesMax,
         };
-        SqlAnswer answer = await cluster.WriteAsync(request, timeout, cancellation);
-        if (answer.Refusal is { Code: Interrupted })
+        SqlAnswer response = await cluster.WriteAsync(request, timeout, cancellation);
+        if (response.Refusal is { Code: Interrupted })
         {
-            // The request exceeded the default step budget. Retry with the maximum, which queues it with the other
-            // expensive writes.
-            answer = await cluster.WriteAsync(
+            // The request exceeded the default step budget. Retry with the maximum budget, which queues the request
+            // with the other expensive writes.
+            response = await cluster.WriteAsync(
                 request with
                 {
                     StepBudget = SqlRequest.StepBudgetMax,
@@ -444,9 +447,9 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             );
         }
 
-        return answer.Refusal is { Code: TooBig }
+        return response.Refusal is { Code: TooBig }
             ? await new LongWrite(cluster, Options, timeout, memory).RunAsync(statements, cancellation)
-            : new AnswerPart(statements, AtomicCall.Part(answer, switches.Length, statements.Count));
+            : new AnswerPart(statements, AtomicCall.Part(response, switches.Length, statements.Count));
     }
 
     private async Task<AnswerPart> RunWithinAsync(
@@ -466,7 +469,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         {
             if (statements.Any(static each => each.Bound.ExpectedRowCount is not null))
             {
-                // A request with expected row counts rolls itself back on failure.
+                // A request with expected row counts is rolled back automatically on failure.
                 return new AnswerPart(
                     statements,
                     await _transaction.ExecuteAsync(new SqlRequest(texts), ReadBytesMax, cancellation)
@@ -492,16 +495,16 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         CancellationToken cancellation
     )
     {
-        SqlStream answer = await transaction.StreamAsync(new SqlRequest(texts) { AllOrNothing = true }, cancellation);
+        SqlStream response = await transaction.StreamAsync(new SqlRequest(texts) { AllOrNothing = true }, cancellation);
 
         // If part of the response is lost, the user sees a failure, so a later commit must not keep the statements'
         // effects.
-        IAsyncEnumerable<SqlAnswer> pieces = AnswerPieces.OnFailureAsync(
-            answer.Pieces,
+        IAsyncEnumerable<SqlAnswer> chunks = ResponseChunks.OnFailureAsync(
+            response.Pieces,
             _ => EndAsync(transaction),
             CancellationToken.None
         );
-        AnswerPart part = await AnswerPart.TakeAsync(statements, answer with { Pieces = pieces });
+        AnswerPart part = await AnswerPart.TakeAsync(statements, response with { Pieces = chunks });
         if (part is { Rest: not null, HasWritten: true })
         {
             // The statements have run, but their change counts come only at the end of the response.
@@ -512,7 +515,8 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         return part;
     }
 
-    // Fetches the connection state from the node if it was at the end of a large response.
+    // Fetches the connection state from the node, if the state was at the end of a large response and may not have been
+    // read.
     private async Task CatchUpAsync(SqlTransaction transaction)
     {
         if (_isStateStale && !transaction.IsOpen)
@@ -521,16 +525,16 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
         }
         else if (_isStateStale)
         {
-            SqlAnswer answer = await transaction.ExecuteAsync(
+            SqlAnswer response = await transaction.ExecuteAsync(
                 new SqlRequest([ConnectionMemory.StateQuery]),
                 CancellationToken.None
             );
-            memory.Record(answer, _totalBefore);
+            memory.Record(response, _totalBefore);
             _isStateStale = false;
         }
     }
 
-    // Returns whether a failed commit took effect, resolving its outcome if that is unknown.
+    // Returns whether a failed commit was in fact applied. An unknown outcome is resolved first.
     private async Task<bool> HasCommittedAsync()
     {
         if (_failure is not UnknownOutcomeException unknown)
@@ -548,7 +552,9 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
             return true;
         }
 
-        _failure = new TransactionConflictException("the transaction wasn't committed, and won't be; run it again");
+        _failure = new TransactionConflictException(
+            "the transaction was not committed and never will be; retry the transaction"
+        );
         return false;
     }
 
@@ -570,7 +576,7 @@ internal sealed class Session(Cluster cluster, ConnectionMemory memory)
 
         if (part is { Rest: not null, HasWritten: true })
         {
-            // The change counts are not known yet. They are fetched later with ConnectionMemory.Question.
+            // The change counts are not known yet. They are fetched later with ConnectionMemory.StateQuery.
             return part;
         }
 

@@ -32,7 +32,7 @@ internal static class SharedClusters
         }
     }
 
-    /// <summary>Removes a client and closes it once no connection uses it.</summary>
+    /// <summary>Removes a client, which closes once no connection uses it.</summary>
     /// <param name="name">The connection string, as formatted by <see cref="GraftConnectionStringBuilder"/>.</param>
     internal static async Task ClearAsync(string name)
     {
@@ -42,6 +42,6 @@ internal static class SharedClusters
         }
     }
 
-    /// <summary>Removes all clients and closes each once no connection uses it.</summary>
+    /// <summary>Removes all clients. Each one closes when the last of its connections closes.</summary>
     internal static Task ClearAllAsync() => Task.WhenAll(All.Keys.Select(ClearAsync));
 }

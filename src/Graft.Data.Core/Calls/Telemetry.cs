@@ -23,14 +23,14 @@ internal static class Telemetry
     private static readonly Histogram<double> Duration = Meter.CreateHistogram(
         "db.client.operation.duration",
         "s",
-        "Duration of commands.",
+        "Duration of database commands.",
         advice: new InstrumentAdvice<double>
         {
             HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
         }
     );
 
-    /// <summary>Runs a command and records its activity and duration if there are listeners.</summary>
+    /// <summary>Runs a command, and records an activity and the duration if there are listeners.</summary>
     internal static async Task<T> ObserveAsync<T>(
         Func<Task<T>> run,
         IReadOnlyList<BoundStatement> statements,

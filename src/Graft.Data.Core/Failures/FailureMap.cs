@@ -43,9 +43,9 @@ internal static class FailureMap
             UnknownOutcomeException unknown => OfUnknown(unknown),
             ReadFailedException read => Make(Busy, read.Message, read.Reason != RejectReason.Superseded),
             RejectedException rejected => Make(CodeOf(rejected.Reason), rejected.Message, IsTransient(rejected.Reason)),
-            SqlFormatException unread => Make(
+            SqlFormatException formatError => Make(
                 Error,
-                $"This version of Graft.Data doesn't understand the cluster's answer. {unread.Message}",
+                $"This version of Graft.Data cannot parse the cluster's response. {formatError.Message}",
                 false
             ),
             _ => Make(Error, thrown.Message, false),
@@ -55,9 +55,9 @@ internal static class FailureMap
     {
         string advice = unknown switch
         {
-            { IsAnswerLost: true } => "It has taken effect, but its answer can't be had.",
-            { IsForgotten: true } => "It may have taken effect: look into the database before you write again.",
-            _ => "It may have taken effect, or may still do so: look into the database before you write again.",
+            { IsAnswerLost: true } => "The write was applied, but its result is not available.",
+            { IsForgotten: true } => "The write may have been applied. Check the database before you retry.",
+            _ => "The write may have been applied, or may still be applied. Check the database before you retry.",
         };
         return new GraftSqlException(
             $"SQLite Error {InputOutput}: 'the outcome of write {unknown.Write} is unknown. {advice} "

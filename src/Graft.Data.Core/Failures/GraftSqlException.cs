@@ -4,7 +4,7 @@ using Microsoft.Data.Sqlite;
 namespace Graft.Data;
 
 /// <summary>
-/// The exception thrown when a command fails. It carries SQLite result codes, even for failures caused by the cluster.
+/// The exception thrown when a command fails. Has SQLite result codes, even for failures caused by the cluster.
 /// </summary>
 /// <remarks>
 /// The command had no effect unless <see cref="IsOutcomeUnknown"/> is true. Within a transaction, SQLite's rules apply:
@@ -32,7 +32,7 @@ public sealed class GraftSqlException : SqliteException
     public bool IsOutcomeUnknown => UnknownWrite is not null;
 
     /// <summary>
-    /// Gets the id of the write whose outcome is unknown, which can be passed to <c>GraftClient.ResolveAsync</c>.
+    /// Gets the ID of the write whose outcome is unknown, which can be passed to <c>GraftClient.ResolveAsync</c>.
     /// </summary>
     public WriteId? UnknownWrite { get; init; }
 

@@ -10,20 +10,20 @@ internal static class RetryBackoff
     private const int PauseMax = 1000;
 
     /// <summary>
-    /// Returns a jittered retry delay. A conflict is already over when it is reported, because the other transaction
-    /// has committed, so the delay only separates transactions that would collide again. It stays short so that an
-    /// unlucky transaction is not starved. Other failures, such as an election, need longer delays.
+    /// Returns a jittered retry delay. By the time a conflict is reported, the other transaction has already committed,
+    /// so the delay only separates transactions that would collide again. That delay stays short so that an unlucky
+    /// transaction is not starved. Other failures, such as a missing leader during an election, need longer delays.
     /// </summary>
     /// <param name="failure">The failure that caused the retry.</param>
     /// <param name="attempt">The number of attempts so far.</param>
-    /// <param name="chance">The source of jitter.</param>
-    internal static TimeSpan PauseAfter(GraftSqlException failure, int attempt, Random chance)
+    /// <param name="random">The source of jitter.</param>
+    internal static TimeSpan PauseAfter(GraftSqlException failure, int attempt, Random random)
     {
         bool isConflict = failure.SqliteExtendedErrorCode == TransactionConflictException.Code;
-        double most = isConflict
+        double maxMilliseconds = isConflict
             ? Math.Min(2 * attempt, ConflictPauseMax)
             : Math.Min(FirstPause * Math.Pow(2, Math.Min(attempt, 30) - 1), PauseMax);
-        double drawn = isConflict ? chance.NextDouble() : 0.5 + (chance.NextDouble() / 2);
-        return TimeSpan.FromMilliseconds(most * drawn);
+        double jitter = isConflict ? random.NextDouble() : 0.5 + (random.NextDouble() / 2);
+        return TimeSpan.FromMilliseconds(maxMilliseconds * jitter);
     }
 }

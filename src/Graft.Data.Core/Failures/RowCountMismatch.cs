@@ -1,7 +1,7 @@
 namespace Graft.Data;
 
 /// <summary>
-/// Describes a statement that changed an unexpected number of rows, which caused its command to have no effect.
+/// Describes a statement that changed an unexpected number of rows, so that the whole command had no effect.
 /// </summary>
 /// <param name="Statement">The zero-based index of the statement in its command.</param>
 /// <param name="Expected">The expected number of changed rows.</param>

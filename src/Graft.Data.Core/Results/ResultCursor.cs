@@ -8,13 +8,13 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
 {
     private int _part = -1;
     private int _result;
-    private SqlAnswer _piece = new([], 0, null);
+    private SqlAnswer _chunk = new([], 0, null);
     private RemainingChunks? _rest;
     private readonly ChangedRows _changed = new();
     private SentStatement? _statement;
 
     /// <summary>
-    /// Whether the command includes a write. If so, cancellation is ignored and the response is read to its end.
+    /// Whether the command includes a write. If so, cancellation is ignored and the whole response is read.
     /// </summary>
     internal bool HasWritten { get; } = parts.Any(static part => part.HasWritten);
 
@@ -78,7 +78,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
         }
         catch (GraftSqlException)
         {
-            // The caller is no longer interested in these results.
+            // The caller doesn't need these results.
         }
     }
 
@@ -121,41 +121,41 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
         while (await ContinueAsync(cancellation)) { }
 
         rows.End();
-        Count(_piece.Results[_result]);
+        Count(_chunk.Results[_result]);
         Rows = isKept ? rows : null;
     }
 
     // Each chunk after the first begins with the continuation of the previous chunk's last result.
     private async Task<bool> ContinueAsync(CancellationToken cancellation)
     {
-        if (_result < _piece.Results.Count - 1 || !await NextPieceAsync(cancellation))
+        if (_result < _chunk.Results.Count - 1 || !await NextChunkAsync(cancellation))
         {
             return false;
         }
 
         _result = 0;
-        if (_piece.Results[0] is SqlRows more)
+        if (_chunk.Results[0] is SqlRows more)
         {
             Rows!.ContinueWith(more);
             return true;
         }
 
-        throw parts[_part].ErrorOf((SqlFailure)_piece.Results[0]);
+        throw parts[_part].ErrorOf((SqlFailure)_chunk.Results[0]);
     }
 
     private async Task<SqlResult?> NextStatementAsync(CancellationToken cancellation)
     {
         while (true)
         {
-            if (_result + 1 < _piece.Results.Count)
+            if (_result + 1 < _chunk.Results.Count)
             {
                 _result++;
-                SqlResult result = _piece.Results[_result];
+                SqlResult result = _chunk.Results[_result];
                 _statement = result.Item >= 0 ? parts[_part].Statements[result.Item] : null;
                 return result is SqlFailure failure ? throw parts[_part].ErrorOf(failure) : result;
             }
 
-            if (_part >= 0 && await NextPieceAsync(cancellation))
+            if (_part >= 0 && await NextChunkAsync(cancellation))
             {
                 _result = 0;
                 continue;
@@ -167,36 +167,36 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
             }
 
             _part++;
-            (_piece, _rest, _result) = (parts[_part].First, parts[_part].Rest, -1);
+            (_chunk, _rest, _result) = (parts[_part].First, parts[_part].Rest, -1);
         }
     }
 
-    private async Task<bool> NextPieceAsync(CancellationToken cancellation)
+    private async Task<bool> NextChunkAsync(CancellationToken cancellation)
     {
         if (_rest is null)
         {
             return false;
         }
 
-        SqlAnswer? piece;
+        SqlAnswer? chunk;
         try
         {
-            piece = await _rest.TakeAsync(HasWritten ? CancellationToken.None : cancellation);
+            chunk = await _rest.TakeAsync(HasWritten ? CancellationToken.None : cancellation);
         }
-        catch (Exception lost) when (FailureMap.CanMap(lost))
+        catch (Exception exception) when (FailureMap.CanMap(exception))
         {
-            throw FailureMap.Of(lost);
+            throw FailureMap.Of(exception);
         }
 
-        if (piece is null)
+        if (chunk is null)
         {
             await _rest.DisposeAsync();
             _rest = null;
             return false;
         }
 
-        _piece = piece;
-        return piece.Refusal is { } refusal ? throw parts[_part].ErrorOf(refusal) : true;
+        _chunk = chunk;
+        return chunk.Refusal is { } refusal ? throw parts[_part].ErrorOf(refusal) : true;
     }
 
     private void Count(SqlResult result)

@@ -246,7 +246,7 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
             return (T)(object)GetTextReader(ordinal);
         }
 
-        // Each of these getters throws on NULL itself, and the JIT eliminates the other branches.
+        // Each of these getters throws on NULL, so no separate check is needed. The JIT eliminates the other branches.
         if (typeof(T) == typeof(long))
         {
             return (T)(object)GetInt64(ordinal);

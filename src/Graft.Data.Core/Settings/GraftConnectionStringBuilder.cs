@@ -10,7 +10,8 @@ namespace Graft.Data;
 /// Builds and parses connection strings, such as <c>Host=node1:8080,node2:8080,node3:8080;Username=ada;Password=…</c>.
 /// </summary>
 /// <remarks>
-/// An unknown keyword or invalid value causes an <see cref="ArgumentException"/> whose message states what is expected.
+/// An unknown keyword or invalid value causes an <see cref="ArgumentException"/> whose message describes the valid
+/// keywords or values.
 /// </remarks>
 #pragma warning disable CA1010 // Like every DbConnectionStringBuilder, it has untyped values.
 public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
@@ -26,7 +27,7 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
 
     /// <summary>
     /// Gets or sets the comma-separated node addresses. The default port is 8080. One reachable node is enough, because
-    /// the client discovers the others from it.
+    /// the client discovers the others automatically.
     /// </summary>
     [AllowNull]
     public string Host
@@ -112,7 +113,7 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     }
 
     /// <summary>
-    /// Gets or sets whether TLS is used. It is on by default if a certificate authority or client certificate is
+    /// Gets or sets whether TLS is used. The default is true if a certificate authority or client certificate is
     /// specified.
     /// </summary>
     public bool Tls
@@ -144,7 +145,9 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         set => Set(Keyword.Certificate, value);
     }
 
-    /// <summary>Gets or sets the path of the client certificate's private key, if it is in a separate file.</summary>
+    /// <summary>
+    /// Gets or sets the path of the client certificate's private key, if the key is in a separate file.
+    /// </summary>
     [AllowNull]
     public string ClientKey
     {
@@ -192,8 +195,9 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         Keyword.Find(keyword)
         ?? throw new ArgumentException(
             IsOfSqlite(keyword)
-                ? $"'{keyword}' belongs to Microsoft.Data.Sqlite. Say where the cluster is: Host=node1:8080,node2:8080."
-                : $"A connection string of Graft has no '{keyword}'. It may have: "
+                ? $"Connection string keyword '{keyword}' is specific to Microsoft.Data.Sqlite and is not "
+                    + "supported. Specify the cluster's nodes instead: Host=node1:8080,node2:8080."
+                : $"Connection string keyword '{keyword}' is not supported. Supported keywords: "
                     + $"{string.Join(", ", Keyword.All.Select(static each => each.Name))}.",
             nameof(keyword)
         );
@@ -221,7 +225,7 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         {
             string shown = keyword == Keyword.Password || keyword == Keyword.Token ? "" : $" '{text}'";
             throw new ArgumentException(
-                $"The value{shown} of '{keyword.Name}' in a connection string isn't what it has to be: "
+                $"Invalid value{shown} for connection string keyword '{keyword.Name}'. Expected: "
                     + $"{keyword.Expected}.",
                 nameof(text)
             );

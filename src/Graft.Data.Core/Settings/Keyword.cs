@@ -6,7 +6,7 @@ namespace Graft.Data;
 /// <summary>A connection string keyword.</summary>
 /// <param name="Name">The canonical name.</param>
 /// <param name="Expected">A description of the valid values.</param>
-/// <param name="Read">Parses a value, returning null if it is invalid.</param>
+/// <param name="Read">Parses a value. Returns null for an invalid value.</param>
 /// <param name="Others">The aliases.</param>
 internal sealed record Keyword(string Name, string Expected, Func<string, object?> Read, params string[] Others)
 {
@@ -23,7 +23,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
     internal static readonly Keyword Username = new(
         "Username",
-        "a name",
+        "a user name",
         ReadText,
         "User Name",
         "User ID",
@@ -33,7 +33,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
     internal static readonly Keyword Password = new("Password", "a password", ReadText, "PWD");
 
-    internal static readonly Keyword Token = new("Token", "a token, as graft token create shows it", ReadText);
+    internal static readonly Keyword Token = new("Token", "a token, as printed by 'graft token create'", ReadText);
 
     internal static readonly Keyword Consistency = new(
         "Consistency",
@@ -44,7 +44,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
     internal static readonly Keyword MaxStaleness = new(
         "Max Staleness",
-        "seconds, such as 5 or 0.5",
+        "a number of seconds, such as 5 or 0.5",
         ReadSeconds,
         "MaxStaleness"
     );
@@ -53,7 +53,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
     internal static readonly Keyword DefaultTimeout = new(
         "Default Timeout",
-        "whole seconds; 0 for no limit",
+        "a whole number of seconds, or 0 for no limit",
         ReadCount,
         "Command Timeout",
         "DefaultTimeout",
@@ -62,7 +62,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
     internal static readonly Keyword ConnectTimeout = new(
         "Connect Timeout",
-        "whole seconds, above 0",
+        "a positive whole number of seconds",
         ReadCount,
         "Timeout",
         "Connection Timeout",

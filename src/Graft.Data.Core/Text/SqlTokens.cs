@@ -28,7 +28,7 @@ internal ref struct SqlTokens(ReadOnlySpan<char> sql)
         Kind == SqlTokenKind.Word && Text.Equals(word, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns whether the current token is the given character.</summary>
-    internal readonly bool Is(char sign) => Kind == SqlTokenKind.Other && Text is [var only] && only == sign;
+    internal readonly bool Is(char character) => Kind == SqlTokenKind.Other && Text is [var only] && only == character;
 
     /// <summary>Advances to the next token.</summary>
     /// <returns>False at the end of the text.</returns>

@@ -1,6 +1,6 @@
 namespace Graft.Data;
 
-/// <summary>The kind of a statement, as far as its keywords reveal it.</summary>
+/// <summary>The kind of a statement, as determined from the keywords.</summary>
 internal enum StatementKind
 {
     /// <summary>A read-only statement.</summary>
@@ -9,7 +9,7 @@ internal enum StatementKind
     /// <summary>A statement that may write.</summary>
     Write,
 
-    /// <summary>A pragma. Only SQLite knows whether it reads or writes.</summary>
+    /// <summary>A pragma. Only SQLite knows whether a given pragma reads or writes.</summary>
     Pragma,
 
     /// <summary><c>VACUUM</c>, which must be the only statement in its request.</summary>

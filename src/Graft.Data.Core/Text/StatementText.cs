@@ -57,7 +57,9 @@ internal sealed class StatementText
     /// <summary>Whether the statement is <c>PRAGMA foreign_keys</c>, which is per-connection state.</summary>
     internal bool IsForeignKeys { get; private init; }
 
-    /// <summary>The value that the statement assigns to <c>foreign_keys</c>, or null if it assigns none.</summary>
+    /// <summary>
+    /// The value that the statement assigns to <c>foreign_keys</c>, or null if there is no assignment.
+    /// </summary>
     internal bool? ForeignKeys { get; private init; }
 
     /// <summary>Splits SQL text into statements. Whitespace and comments alone do not form a statement.</summary>
@@ -87,8 +89,8 @@ internal sealed class StatementText
             statements.Add(next.Take(sql, sql.Length));
         }
 
-        // A single statement can use the original text. Not if it has session calls, whose offsets are relative to its
-        // first token.
+        // A single statement can use the original text, unless the statement has session calls, whose offsets are
+        // relative to the first token.
         if (statements is [{ SessionCalls.Count: 0 } only])
         {
             only.Sql = sql;
@@ -116,7 +118,7 @@ internal sealed class StatementText
         int copied = 0;
         while (tokens.Next())
         {
-            // A returned column may be named after its parameter, so don't rename it.
+            // A returned column may be named after a parameter, so keep the parameter names.
             if (tokens.Is("RETURNING") && Sql.AsSpan(tokens.End).IndexOfAny(ParameterPrefixes) >= 0)
             {
                 return;
@@ -254,8 +256,8 @@ internal sealed class StatementText
                 Parameters = _parameters,
                 MixesPrefixes = _parameters.Exists(name => name[0] != _parameters[0][0]),
 
-                // Triggers, views and default values store their SQL and evaluate the function each time, so leave their
-                // calls alone.
+                // Triggers, views and default values store their SQL and evaluate the function each time, so leave
+                // their calls alone.
                 SessionCalls =
                     First == "CREATE" && !_copiesRows
                         ? []

@@ -20,7 +20,7 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
     /// <summary>The number of rows that the statement must change, or null for any number.</summary>
     internal int? ExpectedRowCount { get; private init; }
 
-    /// <summary>The counter of rows changed by the statement's command, or null if it is not needed.</summary>
+    /// <summary>The counter of rows changed by the statement's command, or null if no count is needed.</summary>
     internal ChangedRows? Changed { get; private init; }
 
     /// <summary>Binds parameter values to each statement of a command.</summary>
@@ -132,8 +132,8 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         else if (values[before].Value != value)
         {
             throw new InvalidOperationException(
-                $"The statement has several parameters named '{plain}' that differ in their first sign. They need the "
-                    + "same value, or different names."
+                $"The statement has several parameters named '{plain}' that differ only in their prefix. "
+                    + "They must have the same value or different names."
             );
         }
     }

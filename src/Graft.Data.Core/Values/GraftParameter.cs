@@ -44,7 +44,9 @@ public sealed class GraftParameter : DbParameter
     /// <summary>Has no effect. Use <see cref="SqliteType"/> to control how the value is stored.</summary>
     public override DbType DbType { get; set; } = DbType.String;
 
-    /// <summary>Gets or sets the type in which the value is stored. By default it is inferred from the value.</summary>
+    /// <summary>
+    /// Gets or sets the type in which the value is stored. By default, the type is inferred from the value.
+    /// </summary>
     public SqliteType SqliteType
     {
         get => _type ?? ParameterValue.TypeOf(Value);

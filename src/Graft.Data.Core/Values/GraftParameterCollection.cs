@@ -26,7 +26,7 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
     }
 
     /// <summary>Gets or sets the parameter with a given name.</summary>
-    /// <param name="parameterName">The name, exactly as it was added.</param>
+    /// <param name="parameterName">The name, exactly as specified when the parameter was added.</param>
     /// <exception cref="IndexOutOfRangeException">There is no parameter with this name.</exception>
     public new GraftParameter this[string parameterName]
     {

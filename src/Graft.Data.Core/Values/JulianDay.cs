@@ -25,7 +25,11 @@ internal static class JulianDay
         double milliseconds = Math.Floor((days * MillisecondsPerDay) + 0.5) - YearOne;
         return milliseconds is >= 0 and <= 315_537_897_599_999
             ? new DateTime((long)milliseconds * TimeSpan.TicksPerMillisecond)
-            : throw new ArgumentOutOfRangeException(nameof(days), days, "It's no day of the years 1 to 9999.");
+            : throw new ArgumentOutOfRangeException(
+                nameof(days),
+                days,
+                "The Julian day number must represent a date between the years 1 and 9999."
+            );
     }
 
     // Adds seconds and milliseconds as doubles and truncates, as Microsoft.Data.Sqlite does. The result can be one

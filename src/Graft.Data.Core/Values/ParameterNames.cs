@@ -15,7 +15,7 @@ internal sealed class ParameterNames
     /// <exception cref="InvalidOperationException">A parameter has no name.</exception>
     internal ParameterNames(GraftParameterCollection? parameters)
     {
-        int place = 0;
+        int position = 0;
         foreach (GraftParameter parameter in (IReadOnlyList<GraftParameter>?)parameters ?? [])
         {
             if (parameter.ParameterName.Length == 0)
@@ -24,7 +24,7 @@ internal sealed class ParameterNames
             }
 
             // If names are duplicated, the last parameter wins.
-            _all[parameter.ParameterName] = (place++, parameter);
+            _all[parameter.ParameterName] = (position++, parameter);
         }
     }
 

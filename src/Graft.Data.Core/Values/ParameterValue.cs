@@ -93,10 +93,10 @@ internal static class ParameterValue
             : SqlValue.FromReal(real);
 
     private static string Truncate(string text, int? size) =>
-        size is >= 0 and var most && text.Length > most ? text[..most] : text;
+        size is >= 0 and var max && text.Length > max ? text[..max] : text;
 
     private static byte[] Truncate(byte[] bytes, int? size) =>
-        size is >= 0 and var most && bytes.Length > most ? bytes[..most] : bytes;
+        size is >= 0 and var max && bytes.Length > max ? bytes[..max] : bytes;
 
     private static InvalidOperationException Unknown(object? value) =>
         new($"No mapping exists from object type {value?.GetType()} to a known managed provider native type.");

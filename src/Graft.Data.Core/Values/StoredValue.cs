@@ -57,7 +57,8 @@ internal static class StoredValue
         };
 
     /// <summary>
-    /// Formats a double as SQLite does: always with a decimal point, and with an exponent if it is very large or small.
+    /// Formats a double as SQLite does: always with a decimal point, and with an exponent for very large or small
+    /// values.
     /// </summary>
     private static string ToText(double real)
     {
@@ -94,8 +95,8 @@ internal static class StoredValue
     // double (util.c, sqlite3FpDecode).
     private static (string Digits, int Exponent) DigitsOf(double real)
     {
-        // SQLite starts from 18 digits of the power of two below the number, so the number itself may have 19. That
-        // count determines how the last digit is rounded.
+        // SQLite generates 18 digits, based on the decimal exponent of the largest power of two that does not exceed
+        // the number, so the number itself may get 19. That count determines how the last digit is rounded.
         int exponent = ExponentOf(real.ToString("E30", CultureInfo.InvariantCulture));
         int length = Digits + 1 + exponent - ((Math.ILogB(real) * 78913) >> 18);
         string text = real.ToString(length == Digits + 1 ? "E17" : "E18", CultureInfo.InvariantCulture);

@@ -24,8 +24,8 @@ internal static class FirstPage
     internal static uint? ReadSize(ReadOnlySpan<byte> page)
     {
         // The largest page size does not fit in two bytes and is stored as 1.
-        int said = BinaryPrimitives.ReadUInt16BigEndian(page[PageSizeAt..]);
-        return page.StartsWith(Magic) && (said == 1 ? PageSizeMax : said) == page.Length
+        int storedPageSize = BinaryPrimitives.ReadUInt16BigEndian(page[PageSizeAt..]);
+        return page.StartsWith(Magic) && (storedPageSize == 1 ? PageSizeMax : storedPageSize) == page.Length
             ? BinaryPrimitives.ReadUInt32BigEndian(page[SizeAt..])
             : null;
     }

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// Tracks the databases and the run (one execution of the application) that may write to them. Validates each command, with the same result on every node.
+/// Tracks the databases and the run (one execution of the application) that may write to them. Validates each command,
+/// with the same result on every node.
 /// </summary>
 /// <remarks>
 /// Pages in the log are written to every node's copy, so this is the last chance to stop a fault on the application's
@@ -175,7 +176,8 @@ internal sealed class PageCatalog
             first = number == 1 ? position : first;
         }
 
-        // Decompress all pages although we inspect only page 1, so that a command with undecodable pages is rejected here.
+        // Decompress all pages although we inspect only page 1, so that a command with undecodable pages is rejected
+        // here.
         long bytes = (long)command.Pages.Count * command.PageSize;
         _unpacked = _unpacked.Length < bytes && bytes <= BytesMax ? new byte[bytes] : _unpacked;
         if (bytes > BytesMax || !command.Pages.TryUnpack(_unpacked.AsSpan(0, (int)bytes)))

@@ -8,7 +8,8 @@ namespace Graft.DatabasePages;
 internal readonly record struct PageAnswer(PageVerdict Verdict, string Reason = "")
 {
     /// <summary>
-    /// Whether the rejection discarded earlier parts of the same transaction. Not encoded, because only this node's journal needs the flag.
+    /// Whether the rejection discarded earlier parts of the same transaction. Not encoded, because only this node's
+    /// journal needs the flag.
     /// </summary>
     internal bool IsDropped { get; init; }
 

@@ -70,7 +70,9 @@ internal readonly record struct PageCommand(
         return bytes;
     }
 
-    /// <summary>Returns whether a command carries no pages and may discard the parts of incomplete transactions.</summary>
+    /// <summary>
+    /// Returns whether a command carries no pages and may discard the parts of incomplete transactions.
+    /// </summary>
     internal static bool FreesSpace(ReadOnlySpan<byte> command) =>
         command.Length is >= BeginRunBytes and <= HeadBytes + NameBytesMax + PageSet.HeadBytes
         && command[0] == Version

@@ -10,7 +10,8 @@ namespace Graft.DatabasePages;
 /// </summary>
 /// <remarks>The encoding is: count, compression, page numbers, pages. See docs/internals/pages.md.</remarks>
 /// <param name="Numbers">
-/// The page numbers, four bytes each, little-endian, in the same order as the pages. If a number repeats, the later page wins.
+/// The page numbers, four bytes each, little-endian, in the same order as the pages. If a number repeats, the later
+/// page wins.
 /// </param>
 /// <param name="Pages">The pages, compressed according to <paramref name="Packing"/>.</param>
 /// <param name="Packing">The compression.</param>

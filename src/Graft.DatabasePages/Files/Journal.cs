@@ -41,7 +41,9 @@ internal sealed class Journal : IDisposable
     /// <summary>Starts a new, empty journal.</summary>
     internal static Journal Begin(ulong number, IDiskFile file) => new(number, file, 0, Seed(number));
 
-    /// <summary>Reopens a journal for appending after the last commit. Returns null if the journal contains no committed state.</summary>
+    /// <summary>
+    /// Reopens a journal for appending after the last commit. Returns null if the journal contains no committed state.
+    /// </summary>
     internal static Journal? Resume(ulong number, IDiskFile file)
     {
         var reader = new JournalReader(number, file, file.Length);

@@ -1,6 +1,8 @@
 namespace Graft.DatabasePages;
 
-/// <summary>The key-value rows that the node stores together with the state machine's data, as of the last commit.</summary>
+/// <summary>
+/// The key-value rows that the node stores together with the state machine's data, as of the last commit.
+/// </summary>
 internal sealed class NodeRows
 {
     private readonly SortedDictionary<string, StateRow> _rows = new(StringComparer.Ordinal);

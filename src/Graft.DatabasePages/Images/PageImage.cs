@@ -45,7 +45,9 @@ internal sealed class PageImage : IDisposable
         _disposed(this);
     }
 
-    /// <summary>Visits each page of each database once, in no particular order. Pages beyond a database's size are skipped.</summary>
+    /// <summary>
+    /// Visits each page of each database once, in no particular order. Pages beyond a database's size are skipped.
+    /// </summary>
     /// <param name="visit">Receives the pages.</param>
     /// <param name="pause">Throttles reading, given the number of bytes read. Null for no throttling.</param>
     /// <param name="cancellation">Cancels the operation.</param>

@@ -69,7 +69,9 @@ internal sealed class PageMap
                 pages = pages.Length < bytes ? new byte[bytes] : pages;
                 if (!command.Pages.TryUnpack(pages.AsSpan(0, bytes)))
                 {
-                    throw new InvalidDataException("The page journal is corrupt: pages that were valid when written can no longer be decompressed.");
+                    throw new InvalidDataException(
+                        "The page journal is corrupt: pages that were valid when written can no longer be decompressed."
+                    );
                 }
 
                 PageDatabase database = _catalog.Databases[command.Database];
@@ -126,7 +128,9 @@ internal sealed class PageMap
 
             if (reader.Position != length)
             {
-                throw new InvalidDataException($"Page journal {number} is corrupt or truncated at offset {reader.Position}.");
+                throw new InvalidDataException(
+                    $"Page journal {number} is corrupt or truncated at offset {reader.Position}."
+                );
             }
         }
     }

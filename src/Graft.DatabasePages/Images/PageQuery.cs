@@ -30,7 +30,9 @@ internal static class PageQuery
         long bytes = (requested?.Size ?? 0L) * (requested?.PageSize ?? 0);
         if (bytes > BytesMax)
         {
-            throw new InvalidOperationException($"Database '{name}' is too large to return in a query: {bytes} bytes, but the limit is {BytesMax}.");
+            throw new InvalidOperationException(
+                $"Database '{name}' is too large to return in a query: {bytes} bytes, but the limit is {BytesMax}."
+            );
         }
 
         byte[] head = new byte[sizeof(ulong)];

@@ -5,7 +5,8 @@ namespace Graft.DatabasePages;
 /// <summary>The databases as of the start of a run, from which the application's files are created.</summary>
 /// <param name="image">The databases.</param>
 /// <param name="locate">
-/// Returns the path of a database's file in the real file system. Returns null if the copy is on another kind of disk, or the database exists only in journals.
+/// Returns the path of a database's file in the real file system. Returns null if the copy is on another kind of disk,
+/// or the database exists only in journals.
 /// </param>
 internal sealed class PageSource(PageImage image, Func<PageDatabase, string?> locate) : IDisposable
 {

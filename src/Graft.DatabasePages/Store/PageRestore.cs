@@ -8,7 +8,8 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
 {
     private const int SetBytesMax = 8 << 20;
 
-    // The journal number that seeds the checksums of the parts file. Any number works, because only the process that wrote the file reads it.
+    // The journal number that seeds the checksums of the parts file. Any number works, because only the process that
+    // wrote the file reads it.
     private const ulong PartsNumber = 0;
 
     private long _partsLength;
@@ -52,7 +53,10 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
                 int length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(sizeof(int)));
                 if (length is < 0 or > SetBytesMax || !opened.TryGetValue(id, out (PageDatabase, IDiskFile) to))
                 {
-                    throw new InvalidDataException($"The snapshot is corrupt: a page set has an invalid length ({length} bytes) or an unknown database ID ({id}).");
+                    throw new InvalidDataException(
+                        $"The snapshot is corrupt: a page set has an invalid length ({length} bytes) or an unknown "
+                            + $"database ID ({id})."
+                    );
                 }
 
                 byte[] set = new byte[length];
@@ -88,7 +92,10 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
 
         if (reader.Position != _partsLength)
         {
-            throw new InvalidDataException("Failed to read the incomplete transactions that were restored from a snapshot: the temporary file is corrupt or truncated.");
+            throw new InvalidDataException(
+                "Failed to read the incomplete transactions that were restored from a snapshot: "
+                    + "the temporary file is corrupt or truncated."
+            );
         }
     }
 
@@ -118,7 +125,9 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
 
                 if (length is < 0 or > SetBytesMax)
                 {
-                    throw new InvalidDataException($"The snapshot is corrupt: a transaction part has an invalid length ({length} bytes).");
+                    throw new InvalidDataException(
+                        $"The snapshot is corrupt: a transaction part has an invalid length ({length} bytes)."
+                    );
                 }
 
                 byte[] part = new byte[length];
@@ -144,7 +153,9 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
             || !pageSet.TryUnpack(pages = new byte[pageSet.Count * database.PageSize])
         )
         {
-            throw new InvalidDataException($"The snapshot is corrupt: pages of database '{database.Name}' cannot be decompressed.");
+            throw new InvalidDataException(
+                $"The snapshot is corrupt: pages of database '{database.Name}' cannot be decompressed."
+            );
         }
 
         for (int place = 0; place < pageSet.Count; place++)

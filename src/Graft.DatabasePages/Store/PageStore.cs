@@ -225,7 +225,8 @@ internal sealed class PageStore : IDisposable
         _journal?.Dispose();
     }
 
-    // A crash may have truncated the previous journal. The given journal then starts after lost data and cannot be used.
+    // A crash may have truncated the previous journal. The given journal then starts after lost data and cannot be
+    // used.
     private bool TryResume(ulong number)
     {
         IDiskFile file = _files.OpenJournal(number);
@@ -313,7 +314,8 @@ internal sealed class PageStore : IDisposable
         }
     }
 
-    // Whether an open image prevents moving a journal's pages. An image captured before the end of the journal must not see the later pages in the database files.
+    // Whether an open image prevents moving a journal's pages. An image captured before the end of the journal must not
+    // see the later pages in the database files.
     private bool IsNeeded(Journal journal)
     {
         lock (_gate)

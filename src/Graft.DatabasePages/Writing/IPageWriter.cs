@@ -10,7 +10,8 @@ internal interface IPageWriter
     bool IsLeader { get; }
 
     /// <summary>
-    /// Commits a command only if this node is the leader. The command is neither forwarded nor held for a future leader. The bytes must not be modified afterwards.
+    /// Commits a command only if this node is the leader. The command is neither forwarded nor held for a future
+    /// leader. The bytes must not be modified afterwards.
     /// </summary>
     /// <inheritdoc cref="GraftGroup.WriteAsync" path="/exception"/>
     ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);

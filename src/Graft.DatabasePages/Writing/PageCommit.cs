@@ -46,7 +46,9 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
         return PageOutcome.Done;
     }
 
-    /// <summary>Abandons the transaction, for example because the application exited in the middle of a commit.</summary>
+    /// <summary>
+    /// Abandons the transaction, for example because the application exited in the middle of a commit.
+    /// </summary>
     internal async ValueTask<PageOutcome> DropAsync()
     {
         if (_next.Part == 0)

@@ -36,7 +36,8 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             {
                 pause = overloaded.RetryAfter;
             }
-            catch (RejectedException rejection) when (rejection.Reason is RejectReason.DiskFull or RejectReason.TooLarge)
+            catch (RejectedException rejection)
+                when (rejection.Reason is RejectReason.DiskFull or RejectReason.TooLarge)
             {
                 return (PageOutcome.Refused, rejection.Message);
             }
@@ -44,7 +45,8 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             {
                 // A leadership transfer is in progress and may yet fail. The command is not in the log, so retry.
             }
-            catch (Exception exception) when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
+            catch (Exception exception)
+                when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
             {
                 return (PageOutcome.RunIsOver, exception.Message);
             }

@@ -6,7 +6,9 @@ internal enum PageOutcome
     /// <summary>A majority has the pages. If they were the last part, the transaction is committed.</summary>
     Done,
 
-    /// <summary>The transaction was rejected and will never be applied. An error may be returned to the application.</summary>
+    /// <summary>
+    /// The transaction was rejected and will never be applied. An error may be returned to the application.
+    /// </summary>
     Refused,
 
     /// <summary>

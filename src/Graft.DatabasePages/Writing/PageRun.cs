@@ -1,12 +1,15 @@
 namespace Graft.DatabasePages;
 
-/// <summary>One incarnation of the application. Only this incarnation may write to the databases until another run begins.</summary>
+/// <summary>
+/// One incarnation of the application. Only this incarnation may write to the databases until another run begins.
+/// </summary>
 internal sealed class PageRun
 {
     private readonly PageLog _log;
     private readonly CancellationToken _runCancellation;
 
-    internal PageRun(PageLog log, ulong number, CancellationToken runCancellation) => (_log, Number, _runCancellation) = (log, number, runCancellation);
+    internal PageRun(PageLog log, ulong number, CancellationToken runCancellation) =>
+        (_log, Number, _runCancellation) = (log, number, runCancellation);
 
     /// <summary>The run number. Later runs have higher numbers.</summary>
     internal ulong Number { get; }
@@ -19,7 +22,11 @@ internal sealed class PageRun
     /// <param name="pageSize">The page size, in bytes.</param>
     /// <param name="size">The database size in pages after the transaction.</param>
     internal PageCommit Begin(string database, ulong number, int pageSize, uint size) =>
-        new(_log, new PageCommand(PageCommandKind.Part, Number, database, number, 0, pageSize, size, default), _runCancellation);
+        new(
+            _log,
+            new PageCommand(PageCommandKind.Part, Number, database, number, 0, pageSize, size, default),
+            _runCancellation
+        );
 
     /// <summary>
     /// Records in the log that all of the application's processes have exited, so that the next run may start
@@ -29,7 +36,8 @@ internal sealed class PageRun
     /// Cancels the operation, which is otherwise retried for as long as this node runs.
     /// </param>
     /// <returns>
-    /// <see cref="PageOutcome.Done"/> if the command is in the log, or <see cref="PageOutcome.RunIsOver"/> if another run has begun or the operation was canceled.
+    /// <see cref="PageOutcome.Done"/> if the command is in the log, or <see cref="PageOutcome.RunIsOver"/> if another
+    /// run has begun or the operation was canceled.
     /// </returns>
     internal ValueTask<PageOutcome> EndAsync(CancellationToken cancellation = default) =>
         _log.EndRunAsync(Number, cancellation);

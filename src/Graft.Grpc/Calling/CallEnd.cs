@@ -12,9 +12,9 @@ internal static class CallEnd
     /// <param name="write">Identifies the write, if the call is one.</param>
     internal static GraftException Read(RpcException failure, NodeChannel node, in WriteId write)
     {
-        if (RpcFailure.Read(failure, write) is { } told)
+        if (RpcFailure.Read(failure, write) is { } nodeException)
         {
-            return told;
+            return nodeException;
         }
 
         string text = $"{node.Name}: {failure.Status.Detail}";
@@ -22,11 +22,11 @@ internal static class CallEnd
         {
             StatusCode.Unauthenticated or StatusCode.PermissionDenied => new RejectedException(
                 RejectReason.Unauthorized,
-                $"{text} Credentials are set by GraftGrpcClientOptions.ConfigureChannel."
+                $"{text} Set credentials with GraftGrpcClientOptions.ConfigureChannel."
             ),
             StatusCode.Unimplemented => new RejectedException(
                 RejectReason.Malformed,
-                $"{text} This server doesn't serve graft.v1.Group: it lacks MapGraftGrpc."
+                $"{text} The server doesn't provide the graft.v1.Group service. Call MapGraftGrpc on the server."
             ),
             StatusCode.ResourceExhausted or StatusCode.InvalidArgument => new RejectedException(
                 RejectReason.TooLarge,
@@ -38,7 +38,7 @@ internal static class CallEnd
     }
 
     // A request cannot have been received if no connection was established, but gRPC reports all other transport
-    // failures as UNAVAILABLE too. Connect errors from its SocketConnectivitySubchannelTransport appear unwrapped,
+    // failures as UNAVAILABLE too. Connect errors from gRPC's SocketConnectivitySubchannelTransport appear unwrapped,
     // while later errors are wrapped in an HTTP exception.
     private static bool WasNeverSent(RpcException failure) =>
         failure.StatusCode == StatusCode.Unavailable

@@ -8,13 +8,12 @@ using Grpc.Core;
 namespace Graft.Grpc;
 
 /// <summary>
-/// A gRPC client for a Graft group. It fails over between nodes and retries where that is safe. Thread-safe.
+/// A gRPC client for a Graft group, which fails over between nodes and retries where that is safe. Thread-safe.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Each call waits, up to its timeout, for a node that can serve it. A write has three possible outcomes: it returns a
-/// result, it is rejected and has no effect, or its outcome is unknown and can be determined with
-/// <see cref="ResolveAsync"/>.
+/// Each call waits until a node can serve it, up to the timeout. A write either returns a result, is rejected with no
+/// effect, or has an unknown outcome, which <see cref="ResolveAsync"/> can determine.
 /// </para>
 /// <para>An application needs only one client, which uses one connection per node and one session.</para>
 /// </remarks>
@@ -28,15 +27,15 @@ public sealed class GraftGrpcClient : IDisposable
     private readonly NodeChannels _nodes;
     private readonly WriteSession _session = new();
 
-    // Limits concurrent writes to the number that a session remembers. Further writes wait.
+    // Limits concurrent writes to the number of results that the cluster keeps per session. Further writes wait.
 #pragma warning disable CA2213 // Writes that Dispose aborts release their permits afterwards.
     private readonly SemaphoreSlim _writePermits = new(WriteSession.SpanMax);
 #pragma warning restore CA2213
 
-    /// <summary>Creates a client. It does not connect until the first call.</summary>
+    /// <summary>Creates a client, which does not connect until the first call.</summary>
     /// <param name="options">The nodes and timeouts. Later changes to the options have no effect.</param>
     /// <param name="time">The clock for all timeouts. The default is the system clock.</param>
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     public GraftGrpcClient(GraftGrpcClientOptions options, TimeProvider? time = null)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -46,8 +45,8 @@ public sealed class GraftGrpcClient : IDisposable
     }
 
     /// <summary>
-    /// Replicates a command and returns the state machine's result. The command takes effect once, even if it has to be
-    /// resent.
+    /// Replicates a command and returns the state machine's result. The command is applied only once, even if it has to
+    /// be resent.
     /// </summary>
     /// <param name="command">The command. The client references this memory until the call completes.</param>
     /// <param name="timeout">The timeout for the whole call, at most one day, or zero for the default.</param>
@@ -59,19 +58,20 @@ public sealed class GraftGrpcClient : IDisposable
     /// <exception cref="UnknownOutcomeException">
     /// The command may or may not take effect. Call <see cref="ResolveAsync"/> to find out.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled. The outcome is unknown.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled. The outcome is unknown.</exception>
     public async ValueTask<WriteResult> WriteAsync(
         ReadOnlyMemory<byte> command,
         TimeSpan timeout = default,
         CancellationToken cancellation = default
     )
     {
-        RetryDeadline patience = Begin(timeout);
-        if (!await _writePermits.WaitAsync(patience.Left, cancellation))
+        RetryDeadline retry = Begin(timeout);
+        if (!await _writePermits.WaitAsync(retry.Left, cancellation))
         {
             throw new RejectedException(
                 RejectReason.TimedOut,
-                $"{WriteSession.SpanMax} writes of this client were under way all the time."
+                "Timed out waiting to send the write, because this client is at its limit of "
+                    + $"{WriteSession.SpanMax} writes in flight."
             );
         }
 
@@ -79,16 +79,16 @@ public sealed class GraftGrpcClient : IDisposable
         {
             while (true)
             {
-                WriteOptions numbered = await NumberAsync(patience, cancellation);
+                WriteOptions numbered = await NumberAsync(retry, cancellation);
                 try
                 {
-                    return await WriteAsync(numbered, command, patience, cancellation);
+                    return await WriteAsync(numbered, command, retry, cancellation);
                 }
                 catch (RejectedException expired)
-                    when (expired.Reason == RejectReason.SessionExpired && !patience.IsExpired)
+                    when (expired.Reason == RejectReason.SessionExpired && !retry.IsExpired)
                 {
-                    // No attempt took effect under this number, or the outcome would be unknown. So the write can be
-                    // retried in a new session.
+                    // No attempt was applied under this sequence number; otherwise the outcome would be unknown. The
+                    // write can therefore be retried in a new session.
                     _session.Forget(numbered.Session);
                 }
             }
@@ -100,27 +100,28 @@ public sealed class GraftGrpcClient : IDisposable
     }
 
     /// <summary>
-    /// Determines the outcome of a write whose outcome was unknown, and makes it final: if the write has not taken
-    /// effect by then, it never will.
+    /// Resolves a write whose outcome was unknown. The outcome is final: a write that has not been applied by then
+    /// never will be.
     /// </summary>
-    /// <param name="write">The id from <see cref="UnknownOutcomeException.Write"/>.</param>
+    /// <param name="write">The ID from <see cref="UnknownOutcomeException.Write"/>.</param>
     /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
     /// <param name="cancellation">
-    /// Cancels the call. The outcome may have been made final anyway; call again to learn it.
+    /// Cancels the call. The outcome may have been made final anyway; call again to find out.
     /// </param>
-    /// <returns>The write's result, if it took effect.</returns>
+    /// <returns>The result of the applied write.</returns>
     /// <exception cref="RejectedException">The write had no effect and never will.</exception>
     /// <exception cref="UnknownOutcomeException">
-    /// The outcome could not be determined, either in time (call again) or at all because the session has expired.
+    /// The outcome could not be determined in time (call again), or can no longer be determined because the session has
+    /// expired.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public async ValueTask<WriteResult> ResolveAsync(
         WriteId write,
         TimeSpan timeout = default,
         CancellationToken cancellation = default
     )
     {
-        RetryDeadline patience = Begin(timeout);
+        RetryDeadline retry = Begin(timeout);
         var request = new V1.ResolveRequest
         {
             Session = write.Session,
@@ -133,15 +134,15 @@ public sealed class GraftGrpcClient : IDisposable
             response = await CallWithRetryAsync(
                 (node, call) => node.Group.ResolveAsync(request, call),
                 write,
-                patience,
+                retry,
                 cancellation
             );
         }
-        catch (GraftException unasked) when (unasked is not UnknownOutcomeException)
+        catch (GraftException exception) when (exception is not UnknownOutcomeException)
         {
             // Only the status query was rejected. The write's outcome is still unknown.
             throw new UnknownOutcomeException(
-                $"The group couldn't be asked what became of it. {unasked.Message}",
+                $"Failed to query the group for the outcome of the write. {exception.Message}",
                 write
             );
         }
@@ -149,11 +150,11 @@ public sealed class GraftGrpcClient : IDisposable
         _session.Answered(write.Session, write.Sequence);
         return response.Done
             ? new WriteResult(new LogIndex(response.Index), response.Answer.Memory)
-            : throw new RejectedException(RejectReason.Fenced, $"{write} had no effect, and never will.");
+            : throw new RejectedException(RejectReason.Fenced, $"{write} was not applied and never will be.");
     }
 
     /// <summary>
-    /// Queries the state machine of any available node, once its state satisfies the requested consistency.
+    /// Queries the state machine of any available node, once the state satisfies the requested consistency.
     /// </summary>
     /// <param name="query">The query.</param>
     /// <param name="consistency">The consistency level. The default is linearizable.</param>
@@ -164,7 +165,7 @@ public sealed class GraftGrpcClient : IDisposable
     /// <exception cref="RejectedException">
     /// The group rejected the call. An <see cref="OverloadedException"/> indicates when to retry.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public async ValueTask<QueryResult> QueryAsync(
         ReadOnlyMemory<byte> query,
         ReadConsistency consistency = default,
@@ -184,13 +185,13 @@ public sealed class GraftGrpcClient : IDisposable
             request.MaxAge = Duration.FromTimeSpan(consistency.Age);
         }
 
-        RetryDeadline patience = Begin(timeout);
+        RetryDeadline retry = Begin(timeout);
         try
         {
             V1.ReadResponse response = await CallWithRetryAsync(
-                (node, call) => node.Group.ReadAsync(request, call.WithDeadline(DeadlineOfRead(patience))),
+                (node, call) => node.Group.ReadAsync(request, call.WithDeadline(DeadlineOfRead(retry))),
                 default,
-                patience,
+                retry,
                 cancellation
             );
             return new QueryResult(
@@ -199,15 +200,15 @@ public sealed class GraftGrpcClient : IDisposable
                 response.Answer.Memory
             );
         }
-        catch (RejectedException passing)
-            when (passing is not OverloadedException && WriteAttempt.IsPassing(passing.Reason))
+        catch (RejectedException transient)
+            when (transient is not OverloadedException && WriteAttempt.IsPassing(transient.Reason))
         {
-            throw new ReadFailedException(passing.Reason, passing.Message);
+            throw new ReadFailedException(transient.Reason, transient.Message);
         }
-        catch (UnknownOutcomeException unanswered)
+        catch (UnknownOutcomeException exception)
         {
-            // The call is read-only, so there is no outcome to be in doubt about.
-            throw new ReadFailedException(RejectReason.TimedOut, unanswered.Message);
+            // The call is read-only, so report a failed read instead of an unknown outcome.
+            throw new ReadFailedException(RejectReason.TimedOut, exception.Message);
         }
     }
 
@@ -222,10 +223,10 @@ public sealed class GraftGrpcClient : IDisposable
         return new RetryDeadline(_time, allowed, (ulong)_time.GetTimestamp());
     }
 
-    private async ValueTask<WriteOptions> NumberAsync(RetryDeadline patience, CancellationToken cancellation)
+    private async ValueTask<WriteOptions> NumberAsync(RetryDeadline retry, CancellationToken cancellation)
     {
         RejectedException? last = null;
-        while (!patience.IsExpired)
+        while (!retry.IsExpired)
         {
             if (_session.TryNumber(default, out WriteOptions numbered))
             {
@@ -235,25 +236,25 @@ public sealed class GraftGrpcClient : IDisposable
             if (_session.Id != 0)
             {
                 // The sequence window is full: one old write can still be pending after a thousand later ones have
-                // completed. Wait for it.
+                // completed. Wait for the old write.
                 await Task.Delay(WindowPollInterval, _time, cancellation);
                 continue;
             }
 
             try
             {
-                await _session.OpenAsync(OpenAsync, patience.Left, _time, cancellation);
+                await _session.OpenAsync(OpenAsync, retry.Left, _time, cancellation);
             }
-            catch (RejectedException passing) when (WriteAttempt.IsPassing(passing.Reason))
+            catch (RejectedException transient) when (WriteAttempt.IsPassing(transient.Reason))
             {
-                last = passing;
+                last = transient;
             }
         }
 
-        throw last ?? new RejectedException(RejectReason.TimedOut, "No session with the group was opened in time.");
+        throw last ?? new RejectedException(RejectReason.TimedOut, "Timed out opening a session with the group.");
     }
 
-    // All waiting writes share this call, so it has its own timeout.
+    // All waiting writes share this call, so the call uses its own timeout.
     private async Task<ulong?> OpenAsync()
     {
         var request = new V1.OpenSessionRequest
@@ -271,17 +272,17 @@ public sealed class GraftGrpcClient : IDisposable
             );
             return opened.Session;
         }
-        catch (UnknownOutcomeException unanswered)
+        catch (UnknownOutcomeException exception)
         {
-            // If a session was opened without our knowing, it simply expires.
-            throw new RejectedException(RejectReason.TimedOut, unanswered.Message);
+            // If the session was opened but the response was lost, the unused session simply expires.
+            throw new RejectedException(RejectReason.TimedOut, exception.Message);
         }
     }
 
     private async ValueTask<WriteResult> WriteAsync(
         WriteOptions numbered,
         ReadOnlyMemory<byte> command,
-        RetryDeadline patience,
+        RetryDeadline retry,
         CancellationToken cancellation
     )
     {
@@ -293,8 +294,8 @@ public sealed class GraftGrpcClient : IDisposable
             AnsweredBelow = numbered.AnsweredBelow,
             Group = _options.Group.Value,
         };
-        var name = new WriteId(default, numbered.Session, numbered.Sequence);
-        var fate = new WriteFate("Nobody has been asked.");
+        var writeId = new WriteId(default, numbered.Session, numbered.Sequence);
+        var fate = new WriteFate("The write was not sent to any node.");
         bool isUnresolved = false;
         try
         {
@@ -304,21 +305,21 @@ public sealed class GraftGrpcClient : IDisposable
                 WriteAttempt attempt;
                 try
                 {
-                    V1.WriteResponse response = await node.Group.WriteAsync(request, OptionsOf(patience, cancellation));
+                    V1.WriteResponse response = await node.Group.WriteAsync(request, OptionsOf(retry, cancellation));
                     return new WriteResult(new LogIndex(response.Index), response.Answer.Memory);
                 }
                 catch (RpcException failure)
                 {
                     cancellation.ThrowIfCancellationRequested();
-                    attempt = ToAttempt(CallEnd.Read(failure, node, name));
+                    attempt = ToAttempt(CallEnd.Read(failure, node, writeId));
                 }
                 catch (ObjectDisposedException) when (fate.MayBeDone)
                 {
                     // This attempt was not sent, but an earlier one was in flight when the client was disposed.
-                    throw fate.GiveUp(_options.Group, name);
+                    throw fate.GiveUp(_options.Group, writeId);
                 }
 
-                if (fate.Judge(attempt, name) is { } end)
+                if (fate.Judge(attempt, writeId) is { } end)
                 {
                     throw end;
                 }
@@ -327,9 +328,9 @@ public sealed class GraftGrpcClient : IDisposable
                 {
                     _nodes.FailOver(node);
                 }
-            } while (await patience.PauseAsync(fate.Last.RetryAfter, cancellation));
+            } while (await retry.PauseAsync(fate.Last.RetryAfter, cancellation));
 
-            throw fate.GiveUp(_options.Group, name);
+            throw fate.GiveUp(_options.Group, writeId);
         }
         catch (UnknownOutcomeException)
         {
@@ -359,11 +360,11 @@ public sealed class GraftGrpcClient : IDisposable
             _ => WriteAttempt.Abandoned(end.Message),
         };
 
-    // Calls with retries and failover. Only for requests that are safe to repeat whatever their outcome.
+    // Calls with retries and failover. Only for requests that are safe to repeat regardless of their outcome.
     private async ValueTask<T> CallWithRetryAsync<T>(
-        Func<NodeChannel, CallOptions, AsyncUnaryCall<T>> ask,
+        Func<NodeChannel, CallOptions, AsyncUnaryCall<T>> send,
         WriteId write,
-        RetryDeadline patience,
+        RetryDeadline retry,
         CancellationToken cancellation
     )
     {
@@ -374,7 +375,7 @@ public sealed class GraftGrpcClient : IDisposable
             NodeChannel node = _nodes.Current;
             try
             {
-                return await ask(node, OptionsOf(patience, cancellation));
+                return await send(node, OptionsOf(retry, cancellation));
             }
             catch (RpcException failure)
             {
@@ -382,14 +383,14 @@ public sealed class GraftGrpcClient : IDisposable
                 last = CallEnd.Read(failure, node, write);
             }
 
-            bool mayHelp = last switch
+            bool isRetryable = last switch
             {
                 RejectedException rejected => WriteAttempt.IsPassing(rejected.Reason),
-                ReadFailedException unread => unread.Reason != RejectReason.Superseded,
+                ReadFailedException readFailure => readFailure.Reason != RejectReason.Superseded,
                 UnknownOutcomeException unknown => !unknown.IsAnswerLost && !unknown.IsForgotten,
                 _ => false,
             };
-            if (!mayHelp)
+            if (!isRetryable)
             {
                 throw last;
             }
@@ -399,18 +400,18 @@ public sealed class GraftGrpcClient : IDisposable
             {
                 _nodes.FailOver(node);
             }
-        } while (await patience.PauseAsync(retryAfter, cancellation));
+        } while (await retry.PauseAsync(retryAfter, cancellation));
 
         throw last;
     }
 
-    // A query may take long, so give it half of the remaining time and keep the other half for other nodes.
-    private DateTime DeadlineOfRead(RetryDeadline patience)
+    // A query may be slow, so give one attempt half of the remaining time, and keep the other half for other nodes.
+    private DateTime DeadlineOfRead(RetryDeadline retry)
     {
-        TimeSpan half = patience.Left / 2;
-        return patience.DeadlineOfAttempt(half > _options.AttemptTimeout ? half : _options.AttemptTimeout);
+        TimeSpan half = retry.Left / 2;
+        return retry.DeadlineOfAttempt(half > _options.AttemptTimeout ? half : _options.AttemptTimeout);
     }
 
-    private CallOptions OptionsOf(RetryDeadline patience, CancellationToken cancellation) =>
-        new(deadline: patience.DeadlineOfAttempt(_options.AttemptTimeout), cancellationToken: cancellation);
+    private CallOptions OptionsOf(RetryDeadline retry, CancellationToken cancellation) =>
+        new(deadline: retry.DeadlineOfAttempt(_options.AttemptTimeout), cancellationToken: cancellation);
 }

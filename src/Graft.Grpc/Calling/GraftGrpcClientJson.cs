@@ -11,12 +11,12 @@ namespace Graft.Grpc;
 public static class GraftGrpcClientJson
 {
     private const string Reflection =
-        "JSON by reflection. Where code is trimmed or compiled ahead, write the bytes yourself, and call WriteAsync "
-        + "and QueryAsync.";
+        "Serializes JSON with reflection. In a trimmed or Native AOT application, serialize the data yourself and "
+        + "call WriteAsync and QueryAsync.";
 
     /// <summary>
-    /// Replicates a command and returns the state machine's result. The command takes effect once, even if it has to be
-    /// resent.
+    /// Replicates a command and returns the state machine's result. The command is applied only once, even if it has to
+    /// be resent.
     /// </summary>
     /// <param name="client">The client.</param>
     /// <param name="command">The command.</param>
@@ -69,7 +69,7 @@ public static class GraftGrpcClientJson
     {
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(query, JsonSerializerOptions.Web);
-        QueryResult answered = await client.QueryAsync(bytes, consistency, timeout, cancellation);
-        return JsonSerializer.Deserialize<TAnswer>(answered.Answer.Span, JsonSerializerOptions.Web)!;
+        QueryResult result = await client.QueryAsync(bytes, consistency, timeout, cancellation);
+        return JsonSerializer.Deserialize<TAnswer>(result.Answer.Span, JsonSerializerOptions.Web)!;
     }
 }

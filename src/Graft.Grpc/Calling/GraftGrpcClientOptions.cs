@@ -25,7 +25,7 @@ public sealed class GraftGrpcClientOptions
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long the cluster keeps this client's session after its last write. Unknown outcomes can be resolved until
+    /// How long the cluster keeps this client's session after the last write. Unknown outcomes can be resolved until
     /// then. Must be at least one second.
     /// </summary>
     public TimeSpan SessionLifetime { get; set; } = TimeSpan.FromMinutes(10);
@@ -36,27 +36,27 @@ public sealed class GraftGrpcClientOptions
     /// </summary>
     public Action<GrpcChannelOptions>? ConfigureChannel { get; set; }
 
-    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()
     {
-        Check(Addresses.Count > 0, nameof(Addresses), "at least one address, such as https://node1:5001");
+        Check(Addresses.Count > 0, nameof(Addresses), "contain at least one address, such as https://node1:5001");
         Check(
             Addresses.All(static address => address.IsAbsoluteUri && address.Scheme is "http" or "https"),
             nameof(Addresses),
-            "addresses that begin with http:// or https://"
+            "contain only URLs that start with http:// or https://"
         );
-        Check(IsTime(DefaultTimeout), nameof(DefaultTimeout), "above zero and at most a day");
-        Check(IsTime(AttemptTimeout), nameof(AttemptTimeout), "above zero and at most a day");
-        Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "a second at least");
+        Check(IsTime(DefaultTimeout), nameof(DefaultTimeout), "be positive and at most one day");
+        Check(IsTime(AttemptTimeout), nameof(AttemptTimeout), "be positive and at most one day");
+        Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "be at least one second");
     }
 
     private static bool IsTime(TimeSpan time) => time > TimeSpan.Zero && time <= TimeSpan.FromDays(1);
 
-    private static void Check(bool holds, string name, string expected)
+    private static void Check(bool holds, string name, string requirement)
     {
         if (!holds)
         {
-            throw new ArgumentException($"{name} has to be {expected}.", name);
+            throw new ArgumentException($"{name} must {requirement}.", name);
         }
     }
 }

@@ -33,23 +33,23 @@ internal sealed class NodeChannels : IDisposable
     private static GrpcChannel Open(Uri address, GraftGrpcClientOptions options)
     {
         // Keep gRPC's reconnect backoff short, because the client has its own backoff between attempts.
-        var told = new GrpcChannelOptions
+        var channelOptions = new GrpcChannelOptions
         {
             MaxReceiveMessageSize = null,
             InitialReconnectBackoff = TimeSpan.FromMilliseconds(50),
             MaxReconnectBackoff = TimeSpan.FromSeconds(1),
         };
-        options.ConfigureChannel?.Invoke(told);
-        if (told.HttpHandler is null && told.HttpClient is null)
+        options.ConfigureChannel?.Invoke(channelOptions);
+        if (channelOptions.HttpHandler is null && channelOptions.HttpClient is null)
         {
-            told.HttpHandler = new SocketsHttpHandler
+            channelOptions.HttpHandler = new SocketsHttpHandler
             {
                 ConnectTimeout = options.AttemptTimeout,
                 EnableMultipleHttp2Connections = true,
             };
-            told.DisposeHttpClient = true;
+            channelOptions.DisposeHttpClient = true;
         }
 
-        return GrpcChannel.ForAddress(address, told);
+        return GrpcChannel.ForAddress(address, channelOptions);
     }
 }

@@ -20,18 +20,18 @@ internal sealed class RetryDeadline(TimeProvider time, TimeSpan allowed, ulong s
     internal bool IsExpired => Left <= TimeSpan.Zero;
 
     /// <summary>Returns the deadline for an attempt that starts now.</summary>
-    internal DateTime DeadlineOfAttempt(TimeSpan most)
+    internal DateTime DeadlineOfAttempt(TimeSpan attemptTimeout)
     {
         TimeSpan left = Left;
-        return time.GetUtcNow().UtcDateTime + (left < most ? left : most);
+        return time.GetUtcNow().UtcDateTime + (left < attemptTimeout ? left : attemptTimeout);
     }
 
     /// <summary>Waits before the next attempt, unless the delay would exceed the call's deadline.</summary>
     /// <returns>False if there is no time for another attempt.</returns>
-    internal async ValueTask<bool> PauseAsync(TimeSpan least, CancellationToken cancellation)
+    internal async ValueTask<bool> PauseAsync(TimeSpan minDelay, CancellationToken cancellation)
     {
         TimeSpan pause = _pauses.Next();
-        pause = pause > least ? pause : least;
+        pause = pause > minDelay ? pause : minDelay;
         if (pause >= Left)
         {
             return false;

@@ -8,8 +8,8 @@ namespace Graft.Grpc;
 /// <c>graft.proto</c>.
 /// </summary>
 /// <remarks>
-/// The services mapped by <c>MapGraftGrpc</c> already use it. To add it to your own services that call a node:
-/// <c>builder.Services.AddGrpc(options =&gt; options.Interceptors.Add&lt;GraftFailureInterceptor&gt;())</c>.
+/// The services mapped by <c>MapGraftGrpc</c> already use this interceptor. To add it to your own services that call a
+/// node: <c>builder.Services.AddGrpc(options =&gt; options.Interceptors.Add&lt;GraftFailureInterceptor&gt;())</c>.
 /// </remarks>
 public sealed class GraftFailureInterceptor : Interceptor
 {

@@ -3,7 +3,7 @@ using Graft.Consensus;
 
 namespace Graft.Grpc;
 
-/// <summary>Parses node ids in the format of <see cref="NodeId.ToString"/>.</summary>
+/// <summary>Parses node IDs in the format of <see cref="NodeId.ToString"/>.</summary>
 internal static class NodeName
 {
     internal static bool TryRead(string text, out NodeId node)
@@ -14,12 +14,12 @@ internal static class NodeName
         return isRead;
     }
 
-    /// <exception cref="RejectedException">The string is not a node id.</exception>
+    /// <exception cref="RejectedException">The string is not a node ID.</exception>
     internal static NodeId Read(string text) =>
         TryRead(text, out NodeId node)
             ? node
             : throw new RejectedException(
                 RejectReason.Malformed,
-                $"'{text}' is no id of a node. An id looks like n4711. Members.List has all."
+                $"Invalid node ID '{text}'. Expected an ID such as n4711. Call Members.List to see all node IDs."
             );
 }

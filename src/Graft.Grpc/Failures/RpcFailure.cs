@@ -49,20 +49,22 @@ internal static class RpcFailure
 
                 TimeSpan? retryAfter = (rejected as OverloadedException)?.RetryAfter;
                 return Make(CodeOf(rejected.Reason), rejected.Message, info, retryAfter);
-            case ReadFailedException unread:
-                // The entry that the read had to see is lost, so a retry would fail too.
+            case ReadFailedException readFailure:
+                // Superseded means that the log entry that the read had to see is lost, so a retry would fail too.
                 StatusCode code =
-                    unread.Reason == RejectReason.Superseded ? StatusCode.FailedPrecondition : CodeOf(unread.Reason);
-                ErrorInfo why = InfoOf(unread.Reason);
-                why.Metadata.Add(Outcome, Unread);
-                return Make(code, unread.Message, why);
-            case QueryFailedException refused:
-                return Make(StatusCode.InvalidArgument, refused.Message, new ErrorInfo { Reason = QueryFailed });
+                    readFailure.Reason == RejectReason.Superseded
+                        ? StatusCode.FailedPrecondition
+                        : CodeOf(readFailure.Reason);
+                ErrorInfo readInfo = InfoOf(readFailure.Reason);
+                readInfo.Metadata.Add(Outcome, Unread);
+                return Make(code, readFailure.Message, readInfo);
+            case QueryFailedException queryFailure:
+                return Make(StatusCode.InvalidArgument, queryFailure.Message, new ErrorInfo { Reason = QueryFailed });
             case SessionExpiredException expired:
                 return Make(CodeOf(RejectReason.SessionExpired), expired.Message, InfoOf(RejectReason.SessionExpired));
             case UnknownOutcomeException unknown:
-                // With a lost result or a forgotten write, a retry would get the same response, so use a code that
-                // clients do not retry.
+                // If the result was lost, or the cluster no longer remembers the write, a retry would get the same
+                // response. Use a code that clients do not retry.
                 string outcome =
                     unknown.IsAnswerLost ? AnswerLost
                     : unknown.IsForgotten ? Forgotten
@@ -80,7 +82,7 @@ internal static class RpcFailure
     }
 
     /// <summary>
-    /// Reconstructs a node's exception from its status. Returns null if the status did not come from a Graft node.
+    /// Reconstructs a node's exception from a gRPC status. Returns null if the status did not come from a Graft node.
     /// </summary>
     /// <param name="failure">The exception from the call.</param>
     /// <param name="write">Identifies the write, if the call is one.</param>

@@ -20,10 +20,10 @@ internal static class CallTime
         }
 
         TimeSpan left = context.Deadline - time.GetUtcNow().UtcDateTime;
-        TimeSpan haste = left / 10;
-        left -= haste < MarginMax ? haste : MarginMax;
-        TimeSpan least = TimeSpan.FromMilliseconds(1);
-        return left < least ? least
+        TimeSpan margin = left / 10;
+        left -= margin < MarginMax ? margin : MarginMax;
+        TimeSpan minimum = TimeSpan.FromMilliseconds(1);
+        return left < minimum ? minimum
             : left > Longest ? Longest
             : left;
     }

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Grpc;
 
-/// <summary>Options that control what gRPC callers can access.</summary>
+/// <summary>Options that restrict the access of gRPC callers.</summary>
 public sealed class GraftGrpcOptions
 {
     /// <summary>

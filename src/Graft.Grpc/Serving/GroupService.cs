@@ -19,7 +19,7 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         TimeSpan lifetimeOfSession = request.Lifetime?.ToTimeSpan() ?? SessionLifetime;
         if (lifetimeOfSession <= TimeSpan.Zero)
         {
-            throw Malformed($"A session's lifetime is above zero, and {lifetimeOfSession} came.");
+            throw Malformed($"Session lifetime must be positive, but was {lifetimeOfSession}.");
         }
 
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
@@ -40,7 +40,7 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
     {
         if (request.Session == 0 || request.Number == 0)
         {
-            throw Malformed("A write is asked about by its session and its number, which are both above zero.");
+            throw Malformed("To resolve a write, session and number must both be positive.");
         }
 
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
@@ -118,27 +118,32 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            throw new RejectedException(RejectReason.Stopping, "This node stops. Go on at another one.");
+            throw new RejectedException(
+                RejectReason.Stopping,
+                "This node is shutting down. Reconnect to another node."
+            );
         }
     }
 
-    // A gRPC library may transparently resend any request, so a write must be sequenced or declared idempotent.
+    // A gRPC library may transparently resend any request, so a write must have a sequence number or be declared
+    // idempotent.
     private static WriteOptions Read(V1.WriteRequest request)
     {
         bool hasNumber = request.Session != 0 && request.Number != 0;
         if (request.Idempotent ? request.Session != 0 || request.Number != 0 : !hasNumber)
         {
             throw Malformed(
-                "A write has a session and a number, so that it takes effect once although it is sent again. Call "
-                    + "OpenSession first. Or set idempotent, without them, if the command may be carried out twice."
+                "A write must specify session and number, so that it is applied only once even if it is resent. "
+                    + "Call OpenSession first. If the command is safe to apply twice, set idempotent instead, and "
+                    + "omit session and number."
             );
         }
 
         if (request.AnsweredBelow > request.Number)
         {
             throw Malformed(
-                $"answered_below is {request.AnsweredBelow}, and this write has the number {request.Number}: "
-                    + "it can't be answered yet."
+                $"answered_below ({request.AnsweredBelow}) must not be greater than the write's number "
+                    + $"({request.Number})."
             );
         }
 
@@ -155,12 +160,12 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         TimeSpan age = request.MaxAge?.ToTimeSpan() ?? TimeSpan.Zero;
         if (age < TimeSpan.Zero || (request.MaxAge is not null && request.Consistency != V1.Consistency.Bounded))
         {
-            throw Malformed("max_age goes with BOUNDED, and isn't negative.");
+            throw Malformed("max_age requires consistency BOUNDED and must not be negative.");
         }
 
         if (request.AtLeast != 0 && request.Consistency != V1.Consistency.AtLeast)
         {
-            throw Malformed("at_least goes with AT_LEAST.");
+            throw Malformed("at_least requires consistency AT_LEAST.");
         }
 
         return request.Consistency switch
@@ -170,7 +175,7 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
             V1.Consistency.Bounded => ReadConsistency.Bounded(age),
             V1.Consistency.AtLeast => ReadConsistency.AtLeast(new LogIndex(request.AtLeast)),
             V1.Consistency.Local => ReadConsistency.Local,
-            _ => throw Malformed($"This node doesn't know the consistency {(int)request.Consistency}."),
+            _ => throw Malformed($"This node doesn't support consistency level {(int)request.Consistency}."),
         };
     }
 

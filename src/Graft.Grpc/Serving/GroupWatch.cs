@@ -23,7 +23,7 @@ internal sealed class GroupWatch(GraftNode node, GraftGroup group, TimeProvider 
                 {
                     throw new RejectedException(
                         RejectReason.Stopping,
-                        $"{node.Id} has stopped. Go on at another node."
+                        $"{node.Id} has stopped. Reconnect to another node."
                     );
                 }
 

@@ -7,8 +7,8 @@ using static Grpc.Health.V1.HealthCheckResponse.Types;
 namespace Graft.Grpc;
 
 /// <summary>
-/// Implements <c>grpc.health.v1.Health</c>. Reports whether the node is ready and, for the service name
-/// <see cref="Leader"/>, whether it is the leader.
+/// Implements <c>grpc.health.v1.Health</c>. Reports whether the node is ready or, for the service name
+/// <see cref="Leader"/>, whether the node is the leader.
 /// </summary>
 internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostApplicationLifetime lifetime)
     : Health.HealthBase
@@ -30,7 +30,7 @@ internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostAp
             : throw new RpcException(
                 new Status(
                     StatusCode.NotFound,
-                    $"'{request.Service}' isn't known. Ask for '{string.Join("', '", Ready)}' or '{Leader}'."
+                    $"Unknown service '{request.Service}'. Use '{string.Join("', '", Ready)}' or '{Leader}'."
                 )
             );
     }
@@ -46,16 +46,16 @@ internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostAp
             lifetime.ApplicationStopping
         );
         using var timer = new PeriodicTimer(Interval, time);
-        ServingStatus? told = null;
+        ServingStatus? lastSent = null;
         try
         {
             do
             {
                 ServingStatus status = await GetStatusAsync(request.Service, ended.Token);
-                if (status != told)
+                if (status != lastSent)
                 {
                     await responseStream.WriteAsync(new HealthCheckResponse { Status = status }, ended.Token);
-                    told = status;
+                    lastSent = status;
                 }
             } while (await timer.WaitForNextTickAsync(ended.Token));
         }

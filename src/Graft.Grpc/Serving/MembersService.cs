@@ -56,14 +56,18 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
         );
         return result.Outcome == TransferOutcome.Succeeded
             ? new V1.TransferLeadershipResponse { Leader = result.Target.ToString() }
-            : throw new RejectedException(RejectReason.TransferFailed, $"{result}.", group.Leader);
+            : throw new RejectedException(
+                RejectReason.TransferFailed,
+                $"Failed to transfer leadership ({result}).",
+                group.Leader
+            );
     }
 
     private static MembersRequest Read(V1.ChangeRequest request)
     {
         if (request.Edits.Count == 0)
         {
-            throw new RejectedException(RejectReason.Malformed, "The change has no edits, so there is nothing to do.");
+            throw new RejectedException(RejectReason.Malformed, "A membership change must contain at least one edit.");
         }
 
         MembershipChange change = MembershipChange.None;
@@ -81,7 +85,7 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
                 V1.Verb.Remove => change.Remove(node),
                 _ => throw new RejectedException(
                     RejectReason.Malformed,
-                    $"The edit of {node} has no verb that this node knows."
+                    $"The edit for {node} has a missing or unsupported verb."
                 ),
             };
             if (edit.Address.Length > 0)
@@ -89,7 +93,7 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
                 addresses.Add(
                     NodeAddress.TryParse(edit.Address, out NodeAddress address, out string error)
                         ? (node, address)
-                        : throw new RejectedException(RejectReason.Malformed, $"The address of {node}: {error}")
+                        : throw new RejectedException(RejectReason.Malformed, $"Invalid address for {node}. {error}")
                 );
             }
         }

@@ -20,7 +20,8 @@ internal sealed class NodeAccess
         if (hosted is null && own is null)
         {
             throw new InvalidOperationException(
-                "There is no node to serve by gRPC. Call AddGraft, or add the GraftNode that you have started: "
+                "No Graft node is registered for the gRPC services. Call AddGraft, or register a GraftNode that you "
+                    + "have started: "
                     + "builder.Services.AddSingleton(node)."
             );
         }
@@ -38,14 +39,15 @@ internal sealed class NodeAccess
 
     /// <summary>Returns the group that a request specifies. Zero means the first group.</summary>
     /// <exception cref="RejectedException">The group is not served here, or the node did not start in time.</exception>
-    internal async ValueTask<GraftGroup> GroupAsync(ulong named, CancellationToken cancellation)
+    internal async ValueTask<GraftGroup> GroupAsync(ulong requested, CancellationToken cancellation)
     {
-        GroupId id = named == 0 ? GraftNode.DefaultGroup : new GroupId(named);
+        GroupId id = requested == 0 ? GraftNode.DefaultGroup : new GroupId(requested);
         if (!_options.Groups.Contains(id))
         {
             throw new RejectedException(
                 RejectReason.NoSuchGroup,
-                $"{id} isn't served by gRPC here. Leave the group out of the request."
+                $"Group {id} is not served over gRPC on this node. Omit the group from the request, or add it to "
+                    + "GraftGrpcOptions.Groups on the server."
             );
         }
 
@@ -65,9 +67,9 @@ internal sealed class NodeAccess
 
             return group;
         }
-        catch (ArgumentException none)
+        catch (ArgumentException exception)
         {
-            throw new RejectedException(RejectReason.NoSuchGroup, none.Message);
+            throw new RejectedException(RejectReason.NoSuchGroup, exception.Message);
         }
     }
 }

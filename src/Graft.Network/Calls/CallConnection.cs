@@ -4,11 +4,11 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// A multiplexed RPC connection to one address. It does not reconnect: once it is lost, open a new one.
+/// A multiplexed RPC connection to one address. Does not reconnect: after the connection is lost, open a new one.
 /// </summary>
 /// <remarks>
-/// Responses are matched to requests by id, never by order (bug museum L04), so an unsent request cannot shift later
-/// responses. A response to an abandoned call is dropped. Thread-safe.
+/// Responses are matched to requests by ID, never by order (bug L04 in docs/internals/museum.md), so an unsent request
+/// cannot shift later responses. A response to an abandoned call is dropped. Thread-safe.
 /// </remarks>
 public sealed class CallConnection : IAsyncDisposable
 {
@@ -26,15 +26,15 @@ public sealed class CallConnection : IAsyncDisposable
     private readonly Task _loop;
     private ulong _lastId;
     private ulong _lastPing;
-    private long _heard;
+    private long _lastReceivedAt;
     private bool _isSilent;
-    private string? _whyClosed;
+    private string? _closeReason;
 
     private CallConnection(CallConnectionOptions options, NodeAddress address, Dialed dialed, TimeProvider time)
     {
         (_options, _address, _dialed, _time) = (options, address, dialed, time);
         _outbox = new Outbox(options.QueuedBytesMax, time);
-        _heard = time.GetTimestamp();
+        _lastReceivedAt = time.GetTimestamp();
         _timer = time.CreateTimer(
             static connection => ((CallConnection)connection!).OnTimer(),
             this,
@@ -51,22 +51,26 @@ public sealed class CallConnection : IAsyncDisposable
     /// <summary>Gets the address that was dialed.</summary>
     public NodeAddress Address => _address;
 
-    /// <summary>Gets the reason that the connection closed, as a sentence, or null while it is open.</summary>
+    /// <summary>
+    /// Gets the reason that the connection closed, as a sentence, or null while the connection is open.
+    /// </summary>
     public string? WhyClosed
     {
         get
         {
             lock (_gate)
             {
-                return _whyClosed;
+                return _closeReason;
             }
         }
     }
 
     /// <summary>Connects and performs the handshake.</summary>
-    /// <exception cref="HelloRefusedException">The server refused the handshake or is not the expected one.</exception>
+    /// <exception cref="HelloRefusedException">
+    /// The server rejected the handshake or is not the expected one.
+    /// </exception>
     /// <exception cref="IOException">The server is unreachable or did not respond in time.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled. Nothing is left open.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled. Nothing is left open.</exception>
     public static async ValueTask<CallConnection> OpenAsync(
         CallConnectionOptions options,
         INetwork network,
@@ -87,7 +91,7 @@ public sealed class CallConnection : IAsyncDisposable
             Expected = options.Expected,
             Advertised = options.Advertised,
             Epoch = options.Epoch,
-            Target = options is { ProvesForAddress: true, Credential: not null } ? address : null,
+            Target = options is { BindsProofToAddress: true, Credential: not null } ? address : null,
         };
         Dialed dialed = await Dialer.DialAsync(
             network,
@@ -107,7 +111,7 @@ public sealed class CallConnection : IAsyncDisposable
     /// <param name="group">The target group.</param>
     /// <param name="body">
     /// The request body, at most <see cref="WireLimits.CallBodyBytesMax"/> bytes. The caller may reuse the buffer as
-    /// soon as this method returns its task.
+    /// soon as this method returns, without awaiting the task.
     /// </param>
     /// <param name="timeout">
     /// The timeout for the whole call. Must be positive and at most 49 days. The remaining time is sent to the server.
@@ -120,7 +124,7 @@ public sealed class CallConnection : IAsyncDisposable
     /// <exception cref="CallUnansweredException">
     /// The call timed out or the connection was lost. The outcome is unknown.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled. The outcome is unknown.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled. The outcome is unknown.</exception>
     public ValueTask<CallReply> CallAsync(
         ushort method,
         GroupId group,
@@ -134,13 +138,13 @@ public sealed class CallConnection : IAsyncDisposable
     /// <param name="group">The target group.</param>
     /// <param name="body">
     /// The request body, at most <see cref="WireLimits.CallBodyBytesMax"/> bytes. The caller may reuse the buffer as
-    /// soon as this method returns its task.
+    /// soon as this method returns, without awaiting the task.
     /// </param>
     /// <param name="timeout">The timeout for the whole call. The remaining time is sent to the server.</param>
     /// <param name="hops">The number of times the request has been forwarded, including this time.</param>
     /// <param name="onItem">
-    /// Receives items that the server pushes before its response. Runs on the connection's read loop, so it must be
-    /// fast and must not throw. The bytes are valid during the callback.
+    /// Receives items that the server pushes before the response. The callback runs on the connection's read loop, and
+    /// must be fast and not throw. The bytes are valid during the callback.
     /// </param>
     /// <param name="cancellation">Cancels the wait and notifies the server. Does not undo the call's effects.</param>
     public async ValueTask<CallReply> CallAsync(
@@ -158,7 +162,7 @@ public sealed class CallConnection : IAsyncDisposable
         if (body.Length > WireLimits.CallBodyBytesMax)
         {
             throw new ArgumentException(
-                $"{body.Length} bytes are more than the {WireLimits.CallBodyBytesMax} that a request may have.",
+                $"The request body must be at most {WireLimits.CallBodyBytesMax} bytes, but was {body.Length}.",
                 nameof(body)
             );
         }
@@ -200,16 +204,16 @@ public sealed class CallConnection : IAsyncDisposable
         CallCodec.WriteRequest(head, method, group, hops, timeout);
         lock (_gate)
         {
-            if (_whyClosed is not null)
+            if (_closeReason is not null)
             {
-                throw new CallNotSentException($"The connection to {_address} is closed. {_whyClosed}");
+                throw new CallNotSentException($"The connection to {_address} is closed. {_closeReason}");
             }
 
             ulong id = ++_lastId;
             if (!_outbox.TryAdd(FrameType.Request, id, head, body, out ulong position))
             {
                 throw new CallNotSentException(
-                    $"The connection to {_address} takes no more: too many bytes wait, or it is ending."
+                    $"Cannot send the request to {_address}: the send queue is full, or the connection is closing."
                 );
             }
 
@@ -236,19 +240,19 @@ public sealed class CallConnection : IAsyncDisposable
                 Planted.TimeoutMeansNotSent
                     ? new CallNotSentException("")
                     : new CallUnansweredException(
-                        $"{_address} didn't answer within {call.Timeout.TotalSeconds:0.###} s."
+                        $"{_address} did not respond within {call.Timeout.TotalSeconds:0.###} s."
                     )
             );
         }
     }
 
-    private void Abandon(ulong id, Exception why)
+    private void Abandon(ulong id, Exception exception)
     {
         if (TryTake(id, out PendingCall? call))
         {
             // If the outbox has no space for the cancellation, the server finishes the call and we drop its response.
             _outbox.TryAdd(FrameType.Cancel, id);
-            call.Fail(why);
+            call.Fail(exception);
         }
     }
 
@@ -263,24 +267,24 @@ public sealed class CallConnection : IAsyncDisposable
     private async Task RunAsync()
     {
         Task<string?> reading = ReadAllAsync(_dialed.Reader);
-        string? written = await _outbox.RunAsync(_dialed.Connection.Output);
+        string? writeError = await _outbox.RunAsync(_dialed.Connection.Output);
         _dialed.Connection.Abort();
-        string? read = await reading;
+        string? readError = await reading;
         await _dialed.Connection.DisposeAsync();
         FailAll(
             _isSilent
-                ? $"Nothing was heard for {_options.SilenceMax.TotalSeconds:0.###} s."
-                : written ?? read ?? "It was closed."
+                ? $"The connection timed out: the server sent no data for {_options.SilenceMax.TotalSeconds:0.###} s."
+                : writeError ?? readError ?? "The connection was closed."
         );
     }
 
-    private void FailAll(string why)
+    private void FailAll(string reason)
     {
         PendingCall[] calls;
         ulong taken = _outbox.TakenPosition;
         lock (_gate)
         {
-            _whyClosed = why;
+            _closeReason = reason;
             calls = [.. _pending.OrderBy(static pending => pending.Key).Select(static pending => pending.Value)];
             _pending.Clear();
         }
@@ -290,10 +294,10 @@ public sealed class CallConnection : IAsyncDisposable
             call.Fail(
                 call.Position > taken || Planted.LostMeansNotSent
                     ? new CallNotSentException(
-                        $"The connection to {_address} was lost before the request was sent. {why}"
+                        $"The connection to {_address} was lost before the request was sent. {reason}"
                     )
                     : new CallUnansweredException(
-                        $"The connection to {_address} was lost before the answer came. {why}"
+                        $"The connection to {_address} was lost before the response arrived. {reason}"
                     )
             );
         }
@@ -302,7 +306,7 @@ public sealed class CallConnection : IAsyncDisposable
     private async Task<string?> ReadAllAsync(FrameReader reader)
     {
         string? error = null;
-        reader.OnBytes = () => Volatile.Write(ref _heard, _time.GetTimestamp());
+        reader.OnBytes = () => Volatile.Write(ref _lastReceivedAt, _time.GetTimestamp());
         while (error is null && await reader.MoveNextAsync())
         {
             using (InlineWork.GatherInEvent())
@@ -335,7 +339,7 @@ public sealed class CallConnection : IAsyncDisposable
                 call?.OnItem?.Invoke(reader.Body.ToArray());
                 return null;
             default:
-                return $"It sent a frame of type {reader.Header.Type} to a caller.";
+                return $"The server sent an unexpected frame of type {reader.Header.Type}.";
         }
     }
 
@@ -343,13 +347,13 @@ public sealed class CallConnection : IAsyncDisposable
     {
         if (!CallCodec.TryReadResponse(body, out ushort status, out TimeSpan retryAfter))
         {
-            return "It sent a response that can't be read.";
+            return "The server sent a malformed response.";
         }
 
         if (TryTake(Planted.AnswersShifted && _pending.Count > 0 ? _pending.Keys.Min() : id, out PendingCall? call))
         {
-            byte[] answer = body.Slice(CallCodec.ResponseHeadBytes).ToArray();
-            call.Complete(new CallReply(status, answer, retryAfter));
+            byte[] payload = body.Slice(CallCodec.ResponseHeadBytes).ToArray();
+            call.Complete(new CallReply(status, payload, retryAfter));
         }
 
         return null;
@@ -362,7 +366,7 @@ public sealed class CallConnection : IAsyncDisposable
             _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
         else if (
-            _time.GetElapsedTime(Volatile.Read(ref _heard)) >= _options.SilenceMax
+            _time.GetElapsedTime(Volatile.Read(ref _lastReceivedAt)) >= _options.SilenceMax
             && !_outbox.IsWritingLong(_options.SilenceMax)
         )
         {

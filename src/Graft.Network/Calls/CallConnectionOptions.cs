@@ -8,7 +8,7 @@ public sealed record CallConnectionOptions
     /// <summary>The expected cluster, or zero to accept any.</summary>
     public ClusterId Cluster { get; init; }
 
-    /// <summary>The caller's node id, if the caller is a node.</summary>
+    /// <summary>The caller's node ID, if the caller is a node.</summary>
     public NodeId? Node { get; init; }
 
     /// <summary>The caller's incarnation, if the caller is a node.</summary>
@@ -27,11 +27,11 @@ public sealed record CallConnectionOptions
     public Credential? Credential { get; init; }
 
     /// <summary>
-    /// Whether to bind the authentication proof to the dialed address and require the server to prove that it knows the
-    /// credential too. Use this for untrusted addresses: the server cannot relay the proof to authenticate elsewhere.
-    /// Nodes of version 0.1.0 refuse it.
+    /// Whether to bind the authentication proof to the dialed address, and require mutual authentication. Use this for
+    /// untrusted addresses, so that the server cannot relay the proof to authenticate elsewhere. Nodes of version 0.1.0
+    /// reject such a handshake.
     /// </summary>
-    internal bool ProvesForAddress { get; init; }
+    internal bool BindsProofToAddress { get; init; }
 
     /// <inheritdoc cref="EndpointOptions.ConnectTimeout"/>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
@@ -46,8 +46,8 @@ public sealed record CallConnectionOptions
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The limit on queued request bytes. A call that exceeds it fails as not sent. The default fits two requests of
-    /// maximum size.
+    /// The limit on queued request bytes. A call that exceeds the limit fails with <see cref="CallNotSentException"/>.
+    /// The default fits two requests of maximum size.
     /// </summary>
     public int QueuedBytesMax { get; init; } = 2 * (WireLimits.CallBodyBytesMax + (64 << 10));
 }

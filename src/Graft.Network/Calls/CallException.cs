@@ -9,7 +9,7 @@ public abstract class CallException : IOException
         : base(message) { }
 }
 
-/// <summary>The request never left this process. It is safe to retry, on this node or another.</summary>
+/// <summary>The request never left this process, and is safe to retry on the same node or another.</summary>
 public sealed class CallNotSentException : CallException
 {
     internal CallNotSentException(string message)

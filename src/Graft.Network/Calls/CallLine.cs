@@ -7,7 +7,8 @@ namespace Graft.Network;
 /// loss.
 /// </summary>
 /// <remarks>
-/// Only one connection attempt runs at a time. Concurrent calls wait for it, each up to its own timeout. Thread-safe.
+/// Only one connection attempt runs at a time. Concurrent calls wait for that attempt, each up to its own timeout.
+/// Thread-safe.
 /// </remarks>
 public sealed class CallLine : IAsyncDisposable
 {
@@ -20,8 +21,8 @@ public sealed class CallLine : IAsyncDisposable
 
     /// <summary>Creates a channel. No connection is opened until the first call.</summary>
     /// <param name="open">
-    /// Opens a connection, and is called again after that connection is lost. Runs under a lock, so it must not call
-    /// back into this channel.
+    /// Opens a connection, and is called again after that connection is lost. Runs under a lock, and must not call back
+    /// into this channel.
     /// </param>
     /// <param name="name">The destination's name, for error messages.</param>
     /// <param name="time">The clock.</param>
@@ -44,7 +45,8 @@ public sealed class CallLine : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc cref="CallConnection.CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, byte, Action{ReadOnlyMemory{byte}}, CancellationToken)"/>
+    /// <inheritdoc cref="CallConnection.CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, byte,
+    /// Action{ReadOnlyMemory{byte}}, CancellationToken)"/>
     /// <param name="method">The method number, as defined by the host.</param>
     /// <param name="group">The target group.</param>
     /// <param name="body">The request body, at most <see cref="WireLimits.CallBodyBytesMax"/> bytes.</param>
@@ -68,21 +70,22 @@ public sealed class CallLine : IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or TimeoutException or InvalidOperationException)
         {
-            throw new CallNotSentException($"{_name} can't be called. {exception.Message}");
+            throw new CallNotSentException($"Cannot connect to {_name}. {exception.Message}");
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new CallNotSentException($"{_name} can't be called. The line was closed.");
+            throw new CallNotSentException($"Cannot connect to {_name}. The channel was closed.");
         }
 
         TimeSpan left = timeout - _time.GetElapsedTime(began);
         return left > TimeSpan.Zero
             ? await connection.CallAsync(method, group, body, left, hops, onItem: null, cancellation)
-            : throw new CallNotSentException($"{_name} answered the hello too late for the call.");
+            : throw new CallNotSentException($"The call timed out during the handshake with {_name}.");
     }
 
     /// <summary>
-    /// Closes the channel. Pending calls fail as if the connection had been lost, and later calls fail as not sent.
+    /// Closes the channel. Pending calls fail as if the connection had been lost, and later calls fail with
+    /// <see cref="CallNotSentException"/>.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -114,7 +117,7 @@ public sealed class CallLine : IAsyncDisposable
         {
             if (_isDisposed)
             {
-                throw new CallNotSentException($"{_name} isn't called any more.");
+                throw new CallNotSentException($"The channel to {_name} is closed.");
             }
 
             if (_opened is null || (_opened.IsCompleted && !IsUp(_opened)))

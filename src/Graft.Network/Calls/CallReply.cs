@@ -14,8 +14,8 @@ namespace Graft.Network;
 public readonly record struct CallReply(ushort Status, ReadOnlyMemory<byte> Body, TimeSpan RetryAfter = default)
 {
     /// <summary>
-    /// Whether the request had no side effects, so the server may ask the caller to retry if it has no buffer space for
-    /// this response. Server-side only; not transmitted.
+    /// Whether the request had no side effects. If so, a server without buffer space for this response may ask the
+    /// caller to retry. Server-side only; not transmitted.
     /// </summary>
     public bool ChangedNothing { get; init; }
 }

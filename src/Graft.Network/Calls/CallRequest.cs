@@ -17,7 +17,7 @@ public sealed class CallRequest
     /// <summary>The target group.</summary>
     public required GroupId Group { get; init; }
 
-    /// <summary>The number of times the request was forwarded before it arrived here.</summary>
+    /// <summary>The number of times the request was forwarded before arriving here.</summary>
     public required byte Hops { get; init; }
 
     /// <summary>The time that remained of the caller's timeout when the request arrived.</summary>
@@ -42,7 +42,7 @@ public sealed class CallRequest
         item.Length <= WireLimits.ItemBytesMax
             ? _outbox.TryAdd(FrameType.Item, _id, item, default, out _)
             : throw new ArgumentException(
-                $"{item.Length} bytes are more than the {WireLimits.ItemBytesMax} that an item may have.",
+                $"The item must be at most {WireLimits.ItemBytesMax} bytes, but was {item.Length}.",
                 nameof(item)
             );
 }

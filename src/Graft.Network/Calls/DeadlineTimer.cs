@@ -19,13 +19,13 @@ internal sealed class DeadlineTimer : IAsyncDisposable
     private long _next = long.MaxValue;
 
     /// <param name="time">The clock.</param>
-    /// <param name="look">
+    /// <param name="onDue">
     /// Called with the current timestamp when a deadline may have passed. Must expire the overdue calls and set the
     /// remaining deadlines again.
     /// </param>
-    internal DeadlineTimer(TimeProvider time, Action<long> look)
+    internal DeadlineTimer(TimeProvider time, Action<long> onDue)
     {
-        (_time, _onDue) = (time, look);
+        (_time, _onDue) = (time, onDue);
         _timer = time.CreateTimer(
             static timer => ((DeadlineTimer)timer!).OnTimer(),
             this,

@@ -2,7 +2,7 @@ using System.Threading.Tasks.Sources;
 
 namespace Graft.Network;
 
-/// <summary>A request awaiting its response. It completes exactly once, with whichever outcome comes first.</summary>
+/// <summary>A request awaiting a response. Completes exactly once, with whichever outcome comes first.</summary>
 /// <param name="position">
 /// The end offset of the request in the outgoing stream; see <see cref="Outbox.TakenPosition"/>.
 /// </param>
@@ -38,7 +38,7 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
         }
     }
 
-    internal void Fail(Exception why) => _source.SetException(why);
+    internal void Fail(Exception exception) => _source.SetException(exception);
 
     void IThreadPoolWorkItem.Execute()
     {

@@ -11,8 +11,8 @@ internal sealed class ServedCall(ulong id, long deadline)
 
     internal CancellationTokenSource Cancellation { get; } = new();
 
-    /// <summary>Whether the caller has cancelled the request. If so, no response is sent.</summary>
-    internal bool IsUnwanted { get; set; }
+    /// <summary>Whether the caller has canceled the request. If so, no response is sent.</summary>
+    internal bool IsCanceledByCaller { get; set; }
 
     internal Task Task { get; set; } = Task.CompletedTask;
 }

@@ -1,8 +1,8 @@
 namespace Graft.Network;
 
 /// <summary>
-/// Single-flight execution: concurrent callers share one run of an operation, and a caller that arrives after it
-/// completes starts a new run.
+/// Single-flight execution: concurrent callers share one run of an operation, and a caller that arrives after the run
+/// has completed starts a new one.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 /// <typeparam name="T">The result type.</typeparam>
@@ -12,10 +12,10 @@ public sealed class SharedRun<T>
     private Task<T>? _running;
 
     /// <summary>
-    /// Joins the run in progress or starts a new one. All callers that join a run receive its result or exception.
+    /// Joins the run in progress or starts a new one. All callers that join a run receive the same result or exception.
     /// </summary>
     /// <param name="start">
-    /// Starts the operation. Runs under a lock, so it must not call back into this instance.
+    /// Starts the operation. Runs under a lock, and must not call back into this instance.
     /// </param>
     public Task<T> JoinAsync(Func<Task<T>> start)
     {

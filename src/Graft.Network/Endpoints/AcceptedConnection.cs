@@ -18,15 +18,15 @@ internal sealed class AcceptedConnection(ulong number, IConnection connection)
             : connection.RemoteName;
 
     /// <summary>
-    /// Completes with the outcome of the serving loop. It exists before the loop starts, so a concurrent disposal also
-    /// waits for the loop.
+    /// Completes with the outcome of the serving loop. The task exists before the loop starts, so a concurrent disposal
+    /// also waits for the loop.
     /// </summary>
     internal Task Task => _ended.Task;
 
     /// <summary>The connection limit that this connection counts against.</summary>
     internal ConnectionClass Class { get; set; } = ConnectionClass.Unheard;
 
-    /// <summary>Whether the connection was evicted before its handshake to admit another.</summary>
+    /// <summary>Whether the connection was evicted before completing the handshake, to admit another.</summary>
     internal bool IsEvicted { get; set; }
 
     /// <summary>The message receiver, if this is an admitted peer connection.</summary>

@@ -8,7 +8,7 @@ namespace Graft.Network;
 /// </summary>
 internal sealed class AcceptedConnections(Endpoint endpoint)
 {
-    // More nodes than any cluster has, yet only a few hundred kilobytes of memory.
+    // More nodes than any cluster has, yet the records take only a few hundred kilobytes of memory.
     private const int PeerRecordsMax = 4096;
 
     private readonly Lock _gate = new();
@@ -43,7 +43,7 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
 
             if (_unheard.Count >= Options.UnheardConnectionsMax)
             {
-                // Evict the oldest connection of the address that has the most. A legitimate client would have sent its
+                // Evict the oldest connection of the address that has the most. A legitimate client would have sent the
                 // handshake long ago.
                 displaced = _unheard
                     .Values.GroupBy(static each => each.Address, StringComparer.Ordinal)
@@ -62,7 +62,7 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
 
     /// <summary>
     /// Records a connection's handshake. Call this before the host authorizes the connection, so that a concurrent
-    /// policy change re-checks it.
+    /// policy change rechecks the connection.
     /// </summary>
     internal void RecordHello(AcceptedConnection served, Hello? hello)
     {
@@ -73,10 +73,11 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
     }
 
     /// <summary>
-    /// Admits a connection whose handshake was accepted. This is the last step before the welcome and is atomic: if a
-    /// node has two concurrent handshakes, the later incarnation's connection survives, whichever gets its reply first.
+    /// Admits a connection whose handshake was accepted. This is the last step before the handshake response, and is
+    /// atomic: if a node has two concurrent handshakes, the later incarnation's connection survives, regardless of
+    /// which response is sent first.
     /// </summary>
-    /// <returns>The reason for refusal, or null if the connection is admitted.</returns>
+    /// <returns>The reason for rejection, or null if the connection is admitted.</returns>
     internal HelloRefusal? Admit(AcceptedConnection served, Hello hello)
     {
         PeerReceiver? older = null;
@@ -89,14 +90,14 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
 
             if (hello is { Kind: ConnectionKind.Peer, Node: { } node })
             {
-                var life = new PeerRecord(hello.Incarnation, hello.Log);
+                var peerRecord = new PeerRecord(hello.Incarnation, hello.Log);
                 if (_peerRecords.Count < PeerRecordsMax || _peerRecords.ContainsKey(node))
                 {
-                    _peerRecords[node] = life;
+                    _peerRecords[node] = peerRecord;
                 }
 
                 _receivers.TryGetValue(node, out older);
-                _receivers[node] = served.Receiver = new PeerReceiver(endpoint, served.Connection, hello, life);
+                _receivers[node] = served.Receiver = new PeerReceiver(endpoint, served.Connection, hello, peerRecord);
             }
         }
 
@@ -108,7 +109,7 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
                     NetworkEventKind.ConnectionReplaced,
                     served.Connection.RemoteName,
                     hello.Node,
-                    "A newer connection replaces an older one."
+                    "A new connection from the node replaced the previous one."
                 )
             );
         }
@@ -116,8 +117,8 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         return null;
     }
 
-    // Refuse the node if we have seen a later incarnation of it, or the same incarnation with a longer log. It is then
-    // a zombie process or runs on a copy of the node's disk (bug museum M04).
+    // Reject the node if we have seen a later incarnation, or the same incarnation with a longer log. Such a node is a
+    // zombie process or runs on a copy of the node's disk (bug M04 in docs/internals/museum.md).
     private HelloRefusal? CheckIncarnation_NeedsLock(Hello hello) =>
         hello is { Kind: ConnectionKind.Peer, Node: { } node } && _peerRecords.TryGetValue(node, out PeerRecord? known)
             ? known.Validate(hello)
@@ -129,26 +130,31 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
     {
         bool isNode = hello.Node is not null;
         int taken = isNode ? _nodeCount : _clientCount;
-        int places = isNode ? Options.NodeConnectionsMax : Options.ClientConnectionsMax;
-        if (taken >= places)
+        int limit = isNode ? Options.NodeConnectionsMax : Options.ClientConnectionsMax;
+        if (taken >= limit)
         {
             return new HelloRefusal(
                 RefusalCode.Busy,
                 (ulong)taken,
-                (ulong)places,
-                $"{taken} connections of {(isNode ? "nodes" : "clients")} are open here, as many as may be."
+                (ulong)limit,
+                $"Too many {(isNode ? "node" : "client")} connections: the limit of {taken} has been reached."
             );
         }
 
         // Reserve the last quarter for clients at other addresses.
-        int most = places - (places / 4);
-        if (!isNode && taken >= most && CountClients_NeedsLock(served.Address) is var own && own >= most)
+        int perAddressLimit = limit - (limit / 4);
+        if (
+            !isNode
+            && taken >= perAddressLimit
+            && CountClients_NeedsLock(served.Address) is var own
+            && own >= perAddressLimit
+        )
         {
             return new HelloRefusal(
                 RefusalCode.Busy,
                 (ulong)own,
-                (ulong)places,
-                $"{own} connections of clients at {served.Address} are open here, as many as one address may have."
+                (ulong)limit,
+                $"Too many client connections from {served.Address}: the per-address limit of {own} has been reached."
             );
         }
 
@@ -219,7 +225,7 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         }
     }
 
-    /// <summary>Re-authorizes all connections and closes those that the host now refuses.</summary>
+    /// <summary>Re-authorizes all connections and closes those that the host now rejects.</summary>
     internal void Reauthorize()
     {
         AcceptedConnection[] all;

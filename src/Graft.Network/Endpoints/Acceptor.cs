@@ -29,11 +29,11 @@ internal sealed class Acceptor
     /// <summary>The listen address with the actual port, or null if not listening.</summary>
     internal NodeAddress? Address => _listener?.Address;
 
-    /// <summary>Starts refusing new connections.</summary>
+    /// <summary>Starts rejecting new connections.</summary>
     internal void Drain() => _isDraining = true;
 
     /// <exception cref="IOException">Listening on the address failed.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     internal async ValueTask ListenAsync(NodeAddress address, CancellationToken cancellation)
     {
         _listener = await _endpoint.Network.ListenAsync(address, cancellation);
@@ -62,8 +62,8 @@ internal sealed class Acceptor
                     NetworkEventKind.TooManyConnections,
                     displaced.Connection.RemoteName,
                     null,
-                    $"{_options.UnheardConnectionsMax} connections had said nothing yet; "
-                        + "the oldest was closed for one more."
+                    $"Reached the limit of {_options.UnheardConnectionsMax} connections with an incomplete "
+                        + "handshake. Closed the oldest one from the address with the most, to accept a new connection."
                 )
             );
             displaced.Connection.Abort();
@@ -72,7 +72,8 @@ internal sealed class Acceptor
         return served.RunAsync(ServeAsync);
     }
 
-    // Retries after errors, so that running out of file handles once does not stop the node from accepting for good.
+    // Retries after errors, so that running out of file handles once does not permanently stop the node from accepting
+    // connections.
     private async Task AcceptAllAsync(IListener listener)
     {
         CancellationToken stopping = _endpoint.Stopping;
@@ -82,7 +83,7 @@ internal sealed class Acceptor
             {
                 while (await listener.AcceptAsync(stopping) is { } connection)
                 {
-                    // AcceptedConnections tracks the task, and the endpoint awaits it on disposal.
+                    // AcceptedConnections tracks the task, which the endpoint awaits on disposal.
                     _ = AcceptAsync(connection);
                 }
 
@@ -169,7 +170,7 @@ internal sealed class Acceptor
         }
     }
 
-    // Returns null if the connection was refused, closed or timed out, in which case there is nothing to serve.
+    // Returns null if the connection was rejected, closed or timed out, in which case there is nothing to serve.
     private async Task<(Hello, FrameReader)?> HandshakeAsync(AcceptedConnection served)
     {
         IConnection connection = served.Connection;
@@ -179,21 +180,22 @@ internal sealed class Acceptor
             await ConnectionFaults.OpenAsync(connection, _endpoint.Stopping);
             var reader = new FrameReader(connection.Input, WireLimits.HelloBytesMax);
             ConnectionKind? kind = await reader.ReadPreambleAsync();
-            bool isThere = kind is not null && await reader.MoveNextAsync();
-            if (!isThere)
+            bool hasFrame = kind is not null && await reader.MoveNextAsync();
+            if (!hasFrame)
             {
-                string why =
-                    watch.HasExpired ? $"Its hello wasn't complete after {_options.HelloTimeout.TotalSeconds:0.###} s."
-                    : kind is null ? "It doesn't speak our protocol."
-                    : reader.Error ?? "It ended before its hello.";
-                ReportIncomplete(served, why);
+                string reason =
+                    watch.HasExpired ? $"The handshake timed out after {_options.HelloTimeout.TotalSeconds:0.###} s."
+                    : kind is null ? "The remote side did not use the Graft protocol."
+                    : reader.Error ?? "The connection was closed before the handshake.";
+                ReportIncomplete(served, reason);
                 return null;
             }
 
-            byte[] said = reader.Body.ToArray();
-            Hello? hello = reader.Header.Type == FrameType.Hello ? HelloCodec.TryReadHello(kind!.Value, said) : null;
+            byte[] helloBytes = reader.Body.ToArray();
+            Hello? hello =
+                reader.Header.Type == FrameType.Hello ? HelloCodec.TryReadHello(kind!.Value, helloBytes) : null;
             HelloRefusal? refusal =
-                hello is null ? new HelloRefusal(RefusalCode.Malformed, 0, 0, "The hello can't be read.")
+                hello is null ? new HelloRefusal(RefusalCode.Malformed, 0, 0, "The handshake is malformed.")
                 : _isDraining ? new HelloRefusal(RefusalCode.Draining, 0, 0, $"{_options.Node} is shutting down.")
                 : HelloRules.Check(hello, _endpoint.Host.Cluster, _options.Node, _options.Incarnation)
                     ?? HelloRules.CheckTarget(hello, _endpoint.Advertised);
@@ -205,7 +207,7 @@ internal sealed class Acceptor
                 && logins.Asks(login)
             )
             {
-                (hello, refusal, proof) = await AuthenticateAsync(connection, reader, hello, said, login, logins);
+                (hello, refusal, proof) = await AuthenticateAsync(connection, reader, hello, helloBytes, login, logins);
             }
 
             hello = hello is null ? null : hello with { RemoteName = connection.RemoteName };
@@ -217,8 +219,8 @@ internal sealed class Acceptor
                 return (hello!, reader);
             }
 
-            // Closing immediately could lose the refusal that we just wrote, so wait for the other side to close or for
-            // the timeout.
+            // Closing immediately could lose the rejection that we just wrote, so wait for the other side to close or
+            // for the timeout.
             while (await reader.MoveNextAsync()) { }
 
             return null;
@@ -230,12 +232,12 @@ internal sealed class Acceptor
         }
     }
 
-    private void ReportIncomplete(AcceptedConnection served, string why)
+    private void ReportIncomplete(AcceptedConnection served, string reason)
     {
         if (!served.IsEvicted)
         {
             _endpoint.Host.Happened(
-                new NetworkEvent(NetworkEventKind.HelloIncomplete, served.Connection.RemoteName, null, why)
+                new NetworkEvent(NetworkEventKind.HelloIncomplete, served.Connection.RemoteName, null, reason)
             );
         }
     }
@@ -245,7 +247,7 @@ internal sealed class Acceptor
         IConnection connection,
         FrameReader reader,
         Hello hello,
-        byte[] said,
+        byte[] helloBytes,
         Login login,
         ILogins logins
     )
@@ -255,23 +257,28 @@ internal sealed class Acceptor
         {
             verifier = await logins.FindAsync(login, connection.RemoteName, _endpoint.Stopping);
         }
-        catch (OverloadedException early)
+        catch (OverloadedException exception)
         {
-            return (hello, new HelloRefusal(RefusalCode.NotReady, 0, 0, early.Message), []);
+            return (hello, new HelloRefusal(RefusalCode.NotReady, 0, 0, exception.Message), []);
         }
 
         if (verifier is null)
         {
             return (
                 hello,
-                new HelloRefusal(RefusalCode.Busy, 0, 0, "Too many logins from there have failed; try again later."),
+                new HelloRefusal(
+                    RefusalCode.Busy,
+                    0,
+                    0,
+                    "Too many failed authentication attempts from this address. Retry later."
+                ),
                 []
             );
         }
 
         byte[] challenge = Challenge.Of(verifier).Encode();
         await Dialer.WriteFrameAsync(connection.Output, FrameType.Challenge, 0, challenge);
-        byte[] transcript = Challenge.Transcript(hello.Kind, said, challenge, hello.Target);
+        byte[] transcript = Challenge.Transcript(hello.Kind, helloBytes, challenge, hello.Target);
         bool isProved =
             await reader.MoveNextAsync()
             && reader.Header.Type == FrameType.Proof
@@ -281,7 +288,14 @@ internal sealed class Acceptor
             ? (hello with { ProvedBy = verifier }, null, verifier.ComputeServerProof(transcript))
             : (
                 hello,
-                new HelloRefusal(RefusalCode.Unauthorized, 0, 0, "There is no such login, or it has another password."),
+                new HelloRefusal(
+                    RefusalCode.Unauthorized,
+                    0,
+                    0,
+                    login.Kind == LoginKind.Secret
+                        ? "The cluster secret doesn't match."
+                        : "Invalid username, password or token."
+                ),
                 []
             );
     }
@@ -330,7 +344,8 @@ internal sealed class Acceptor
         PeerReceiver receiver = served.Receiver!;
         if (receiver.IsRetired || _connections.IsExpelled(served))
         {
-            // While we wrote the welcome, a newer connection arrived or the host revoked this one's authorization.
+            // While we wrote the handshake response, a newer connection arrived or the host revoked this connection's
+            // authorization.
             return null;
         }
 

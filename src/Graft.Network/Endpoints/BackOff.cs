@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>
-/// Exponential backoff with jitter: the delay doubles up to a limit and is randomized to between 0.5 and 1.5 times its
-/// value.
+/// Exponential backoff with jitter: the delay doubles up to a limit, and is multiplied by a random factor between 0.5
+/// and 1.5.
 /// </summary>
 /// <remarks>Jitter keeps callers that failed together from retrying together. Not thread-safe.</remarks>
 /// <param name="min">The first delay, before jitter.</param>

@@ -192,7 +192,7 @@ internal sealed class CallServer
         lock (_gate)
         {
             _calls.Remove(call.Id);
-            isWanted = !call.IsUnwanted && !_isEnded;
+            isWanted = !call.IsCanceledByCaller && !_isEnded;
         }
 
         call.Cancellation.Dispose();
@@ -305,7 +305,7 @@ internal sealed class CallServer
         {
             if (_calls.TryGetValue(id, out call))
             {
-                call.IsUnwanted = true;
+                call.IsCanceledByCaller = true;
             }
         }
 

@@ -178,7 +178,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     {
         // Any peer can claim an address in a handshake. Binding the proof to that address makes it useless to a peer
         // there that doesn't know the secret.
-        var caller = new CallConnectionOptions { Credential = guard.Credential, ProvesForAddress = isHeard };
+        var caller = new CallConnectionOptions { Credential = guard.Credential, BindsProofToAddress = isHeard };
         try
         {
             await using CallConnection connection = await CallConnection.OpenAsync(
@@ -256,7 +256,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
             // The peer is a member. If the peer's rejection is permanent, the join is rejected the same way and startup
             // fails.
             string advice =
-                caller.ProvesForAddress && refused.Refusal.Code == RefusalCode.Unauthorized
+                caller.BindsProofToAddress && refused.Refusal.Code == RefusalCode.Unauthorized
                     ? $" If that node is a member of the cluster to join, start this node with -c {address}."
                     : "";
             return new PeerProbeResult(address)

@@ -76,7 +76,8 @@ internal sealed class MetricsPage : IDisposable
         catch (AggregateException failed)
         {
             return Render(
-                $"# {failed.InnerExceptions.Count.ToString(CultureInfo.InvariantCulture)} instruments failed: {failed.InnerExceptions[0].Message.ReplaceLineEndings(" ")}\n"
+                $"# {failed.InnerExceptions.Count.ToString(CultureInfo.InvariantCulture)} instruments failed: "
+                    + $"{failed.InnerExceptions[0].Message.ReplaceLineEndings(" ")}\n"
             );
         }
 

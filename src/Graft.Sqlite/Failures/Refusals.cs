@@ -9,16 +9,20 @@ namespace Graft.Sqlite;
 internal static class Refusals
 {
     internal const string Attach =
-        "ATTACH and DETACH aren't allowed: a database of this cluster has one file on each node; put the tables here, or join the data in the client";
+        "ATTACH and DETACH aren't allowed: a database of this cluster has one file on each node; "
+        + "put the tables here, or join the data in the client";
 
     internal const string VacuumAmong =
-        "VACUUM can't be part of a transaction; send the one word alone in its request. VACUUM INTO would write a file on every node; use a backup";
+        "VACUUM can't be part of a transaction; send the one word alone in its request. "
+        + "VACUUM INTO would write a file on every node; use a backup";
 
     internal const string Code = "isn't allowed: code has to be the same on every node; ask for it to be built in";
     internal const string Endless =
-        "isn't allowed: with long polygons it would hold up a node, and nothing could interrupt it; an R-tree finds what overlaps";
+        "isn't allowed: with long polygons it would hold up a node, and nothing could interrupt it; "
+        + "an R-tree finds what overlaps";
     internal const string Digits =
-        "isn't allowed in a write: its last digits differ between machines; ask for the value in a query, and write that";
+        "isn't allowed in a write: its last digits differ between machines; "
+        + "ask for the value in a query, and write that";
 
     internal const string Locale =
         "fts5_locale isn't allowed here: its result differs between nodes; in a write, use it only in an INSERT into a"
@@ -40,7 +44,8 @@ internal static class Refusals
         "temporary objects aren't allowed: they would live in one connection of one node; use an ordinary table";
 
     internal const string Savepoint =
-        "SAVEPOINT, RELEASE and ROLLBACK TO aren't allowed: a request is a transaction; make it all or nothing, or write BEGIN … COMMIT in one request";
+        "SAVEPOINT, RELEASE and ROLLBACK TO aren't allowed: a request is a transaction; "
+        + "make it all or nothing, or write BEGIN … COMMIT in one request";
 
     internal const string SavepointBesideCounts =
         "savepoints can't be begun or ended in a request that expects row counts, because it's undone as a whole; send"
@@ -62,42 +67,51 @@ internal static class Refusals
 
     /// <summary>The message for SQL rules 1, which keep the wording of the first release.</summary>
     private const string LeftOpenOnce =
-        "the request began a transaction and didn't end it; a transaction can't wait for another request, so send the statements together. Nothing of the request has taken effect";
+        "the request began a transaction and didn't end it; a transaction can't wait for another request, so send "
+        + "the statements together. Nothing of the request has taken effect";
 
     internal const string Own = "names that begin with _graft_ are Graft's";
     internal const string Statistics =
         "dropping statistics isn't allowed: plans would differ between nodes until a restart; delete the rows instead";
     internal const string Explain = "EXPLAIN in a write isn't allowed: it shows this node's memory; send it as a query";
     internal const string RowBesideFrom =
-        "UPDATE … SET (columns)=(SELECT …) with a FROM beside it isn't allowed: it may end the process; select the values in the FROM. Nothing of the request has taken effect";
+        "UPDATE … SET (columns)=(SELECT …) with a FROM beside it isn't allowed: it may end the process; "
+        + "select the values in the FROM. Nothing of the request has taken effect";
 
     internal const string ViewRowId = "a view has no rowid that RETURNING could show; return a column of it";
     internal const string Inner = "isn't allowed: it shows what differs between nodes";
 
     internal const string SchemaCopied =
-        "sqlite_master can't be copied as a whole: the pages in it differ between nodes; name the columns that you need, without rootpage";
+        "sqlite_master can't be copied as a whole: the pages in it differ between nodes; "
+        + "name the columns that you need, without rootpage";
 
     internal const string LastRowId =
-        "a row with the highest rowid, 9223372036854775807, isn't allowed: behind it SQLite chooses rowids at random, on each node another one. Nothing of the request has taken effect";
+        "a row with the highest rowid, 9223372036854775807, isn't allowed: behind it SQLite chooses rowids at "
+        + "random, on each node another one. Nothing of the request has taken effect";
 
     internal const string Automerge =
-        "the option automerge of FTS4 isn't allowed: when it merges depends on what each node keeps in memory; merge by 'merge=X,Y' or 'optimize', or use FTS5. Nothing of the request has taken effect";
+        "the option automerge of FTS4 isn't allowed: when it merges depends on what each node keeps in memory; "
+        + "merge by 'merge=X,Y' or 'optimize', or use FTS5. Nothing of the request has taken effect";
 
     internal const string TooManyRollbacks =
-        "more than 16 statements of the request rolled their transaction back (OR ROLLBACK, RAISE(ROLLBACK)); send fewer together, or use OR ABORT. Nothing of the request has taken effect";
+        "more than 16 statements of the request rolled their transaction back (OR ROLLBACK, RAISE(ROLLBACK)); "
+        + "send fewer together, or use OR ABORT. Nothing of the request has taken effect";
 
     internal const string ForeignKey = "FOREIGN KEY constraint failed";
 
     internal const string TooManyObjects =
-        "a database may have 1,000 views, and 10,000 tables and triggers: SQLite compiles them by recursion, and its stack ends there; drop what isn't used. Nothing of the request has taken effect";
+        "a database may have 1,000 views, and 10,000 tables and triggers: SQLite compiles them by recursion, and "
+        + "its stack ends there; drop what isn't used. Nothing of the request has taken effect";
 
     internal const string ForeignKeysValue = "PRAGMA foreign_keys takes ON or OFF";
 
     internal const string ForeignKeysTooLate =
-        "PRAGMA foreign_keys isn't allowed while a foreign key is violated: write it in front of the statements that it's for";
+        "PRAGMA foreign_keys isn't allowed while a foreign key is violated: "
+        + "write it in front of the statements that it's for";
 
     internal const string ForeignKeysAlone =
-        "PRAGMA foreign_keys=OFF holds for one request: send it together with the statements that it's for, in front of them";
+        "PRAGMA foreign_keys=OFF holds for one request: send it together with the statements that it's for, "
+        + "in front of them";
 
     internal const string RecursiveTriggersAlone =
         "PRAGMA recursive_triggers=ON holds for one request: send it together with the statements that it's for, in"
@@ -106,13 +120,16 @@ internal static class Refusals
     internal const string ForeignKeysFixed = "foreign keys aren't enforced in this cluster, which was founded so";
 
     internal const string DeferredTooLate =
-        "PRAGMA defer_foreign_keys isn't allowed while a foreign key is violated: write it in front of the statements that it's for";
+        "PRAGMA defer_foreign_keys isn't allowed while a foreign key is violated: "
+        + "write it in front of the statements that it's for";
 
     internal const string ManyPaths =
-        "json_extract, json_remove and json_replace take at most 127 arguments here: each path is followed from the beginning; use several calls, or json_each";
+        "json_extract, json_remove and json_replace take at most 127 arguments here: "
+        + "each path is followed from the beginning; use several calls, or json_each";
 
     internal const string TooDeep =
-        "the request is too expensive: views or common table expressions are nested more than 1,000 deep; keep what they select in a table. Nothing of it has taken effect";
+        "the request is too expensive: views or common table expressions are nested more than 1,000 deep; "
+        + "keep what they select in a table. Nothing of it has taken effect";
 
     internal const string CostlyView =
         "the request is too expensive: SQLite writes out a view or a generated column wherever it's mentioned, and one "
@@ -123,7 +140,8 @@ internal static class Refusals
         + "tokens; compute some of them in the application. Nothing of the request has taken effect";
 
     internal const string CostlyQuery =
-        "the query is too expensive: SQLite writes out each view and common table expression wherever it's mentioned, and here that comes to millions of words; ask for less at a time";
+        "the query is too expensive: SQLite writes out each view and common table expression wherever it's "
+        + "mentioned, and here that comes to millions of words; ask for less at a time";
 
     internal const string CostlyText =
         "the request is too expensive: SQLite writes out each view and common table expression wherever it's "
@@ -131,7 +149,8 @@ internal static class Refusals
 
     internal const string Zero = "the text has a NUL in it, behind which SQLite would ignore everything; remove it";
     internal const string NotAgreed =
-        "the cluster hasn't agreed on a version of SQLite yet: a node proposes its own once it's in touch with a quorum; try again shortly";
+        "the cluster hasn't agreed on a version of SQLite yet: a node proposes its own once it's in touch with a "
+        + "quorum; try again shortly";
 
     internal const string LocalTime =
         "local time isn't allowed: each machine has a time zone of its own; use UTC, and convert it in the client";
@@ -150,10 +169,12 @@ internal static class Refusals
     internal const string InTheWay =
         "the query was ended because it held back the checkpoint; read in smaller portions, or from a backup";
     internal const string OthersWait =
-        "the query was ended because others wait to read, and this user or address has the most queries under way; ask again, with fewer at a time";
+        "the query was ended because others wait to read, and this user or address has the most queries under way; "
+        + "ask again, with fewer at a time";
 
     internal const string TemporaryFull =
-        "the query needs more room on the disk than queries have: what it sorts, groups or mentions twice doesn't fit; select fewer rows or columns, or make an index that has the order";
+        "the query needs more room on the disk than queries have: what it sorts, groups or mentions twice doesn't "
+        + "fit; select fewer rows or columns, or make an index that has the order";
 
     internal const string Sequence =
         "no row can be inserted into a table with AUTOINCREMENT: sqlite_sequence isn't as SQLite makes it, with the "
@@ -206,7 +227,8 @@ internal static class Refusals
         + "names. Nothing of the request has taken effect";
 
     internal static string Pragma(string name) =>
-        $"PRAGMA {name} isn't allowed here: it is fixed for the whole cluster, concerns one node, or changes nothing that lasts";
+        $"PRAGMA {name} isn't allowed here: it is fixed for the whole cluster, concerns one node, or changes "
+        + "nothing that lasts";
 
     /// <summary>
     /// The message for an exceeded step budget. Results are stored with the session and must be the same on all nodes,
@@ -218,7 +240,8 @@ internal static class Refusals
             rules == SqlRules.First ? ", or give it more"
             : steps < SqlRequest.StepBudgetMax ? ", or allow more (over HTTP by step_budget)"
             : "";
-        return $"the request is too expensive: it took more than its {steps} steps, of which long values and texts take several; do less at a time{advice}. Nothing of it has taken effect";
+        return $"the request is too expensive: it took more than its {steps} steps, of which long values and texts "
+            + $"take several; do less at a time{advice}. Nothing of it has taken effect";
     }
 
     /// <summary>
@@ -240,27 +263,34 @@ internal static class Refusals
         + RunAgain;
 
     internal static string TooManyLongValues(long words, int bytes) =>
-        $"the request is too expensive: a statement of {words} words, with those of its tables and views, may hold values of {bytes} bytes, or it might need more memory than there is; use long values in short statements. Nothing of the request has taken effect";
+        $"the request is too expensive: a statement of {words} words, with those of its tables and views, may hold "
+        + $"values of {bytes} bytes, or it might need more memory than there is; "
+        + "use long values in short statements. Nothing of the request has taken effect";
 
     internal static string TooLong(int bytes) =>
-        $"the answer would be longer than {bytes} bytes; return less, or allow more. Nothing of the request has taken effect";
+        $"the answer would be longer than {bytes} bytes; return less, or allow more. "
+        + "Nothing of the request has taken effect";
 
     /// <summary>The message for a request that began a transaction and left it open.</summary>
     internal static string LeftOpen(SqlRules rules) =>
         !rules.TakesTransactions
             ? LeftOpenOnce
-            : "the request began a transaction and didn't end it; send all its statements together, or begin one that stays"
-                + " open between requests: by POST /api/v1/transactions, in graft sql, or with the library. Nothing of the"
+            : "the request began a transaction and didn't end it; send all its statements together, or begin "
+                + "one that stays"
+                + " open between requests: by POST /api/v1/transactions, in graft sql, or with the library. "
+                + "Nothing of the"
                 + " request has taken effect";
 
     internal static string OtherRowCount(SqlRowCountMismatch mismatch) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"the number of rows is {mismatch.Actual}, and {mismatch.Expected} was expected. Nothing of the request has "
+            $"the number of rows is {mismatch.Actual}, and {mismatch.Expected} was expected. "
+                + $"Nothing of the request has "
         ) + "taken effect";
 
     internal static string LongStatement(int bytes) =>
-        $"a statement of the text has more than {bytes >> 20} MiB; make a database of it (sqlite3 new.db < dump.sql) and load that, as graft restore does. Nothing of the text has taken effect";
+        $"a statement of the text has more than {bytes >> 20} MiB; make a database of it (sqlite3 new.db < "
+        + $"dump.sql) and load that, as graft restore does. Nothing of the text has taken effect";
 
     internal static string Shadow(string name) =>
         $"table {name} may not be modified: a virtual table keeps what it has there";

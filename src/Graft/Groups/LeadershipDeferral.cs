@@ -116,7 +116,12 @@ internal sealed class LeadershipDeferral(
                 services.Events?.ClockIsAhead(settings.Group, _clock.Excess);
             }
 
-            if (apply.Halted is not null || poison.IsDelayingSuspect || log.IsLowOnSpace || _clock.Excess > TimeSpan.Zero)
+            if (
+                apply.Halted is not null
+                || poison.IsDelayingSuspect
+                || log.IsLowOnSpace
+                || _clock.Excess > TimeSpan.Zero
+            )
             {
                 HandOver(now);
                 NextDeadline = now + (electionTimeout * Pause);

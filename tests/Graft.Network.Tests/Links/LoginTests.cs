@@ -103,7 +103,7 @@ public sealed class LoginTests
             var caller = new CallConnectionOptions
             {
                 Credential = Credential.OfSecret(Secret),
-                ProvesForAddress = isForAddress,
+                BindsProofToAddress = isForAddress,
             };
 
             Exception? failure = await Record.ExceptionAsync(async () =>
@@ -131,7 +131,7 @@ public sealed class LoginTests
             var caller = new CallConnectionOptions
             {
                 Credential = Credential.OfSecret(Secret),
-                ProvesForAddress = true,
+                BindsProofToAddress = true,
             };
 
             await using CallConnection opened = await CallConnection.OpenAsync(

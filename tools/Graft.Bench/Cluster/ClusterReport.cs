@@ -49,18 +49,22 @@ internal sealed record ClusterReport(
         var text = new StringBuilder();
         Line($"{Nodes} nodes, {Size} bytes, medians of {Rounds} interleaved rounds of {Seconds} s{inside}");
         Line(
-            $"hardware limits: fsync {Limits.Flush:0} µs ({Limits.FlushOfThree:0} µs on three files at once), loopback round trip {Limits.RoundTrip:0} µs"
+            $"hardware limits: fsync {Limits.Flush:0} µs ({Limits.FlushOfThree:0} µs on three files at once), "
+                + $"loopback round trip {Limits.RoundTrip:0} µs"
         );
         text.AppendLine();
         Line(
-            $"operation          clients  {"name".PadRight(width)}       ops/s   ratio   p50 ms   p99 ms  p99.9 ms   fsyncs/s  CPU µs: nodes  clients  failed"
+            $"operation          clients  {"name".PadRight(width)}       ops/s   ratio   p50 ms   p99 ms  p99.9 ms  "
+                + $" fsyncs/s  CPU µs: nodes  clients  failed"
         );
         foreach (Row row in Rows)
         {
             ClusterRun run = row.Run;
             string ratio = row.Ratio is { } times ? FormattableString.Invariant($"{times:0.00} ×") : "";
             Line(
-                $"{row.What, -17}  {row.Clients, 7}  {row.Name.PadRight(width)}  {run.PerSecond, 10:N0} {ratio, 7} {run.P50, 8:0.00} {run.P99, 8:0.00}  {run.P999, 8:0.00}  {run.FlushesPerSecond, 9:N0}  {run.NodeMicroseconds, 13:0.0}  {run.ClientMicroseconds, 7:0.0}  {run.Failed, 6}"
+                $"{row.What, -17}  {row.Clients, 7}  {row.Name.PadRight(width)}  {run.PerSecond, 10:N0} {ratio, 7} "
+                    + $"{run.P50, 8:0.00} {run.P99, 8:0.00}  {run.P999, 8:0.00}  {run.FlushesPerSecond, 9:N0}  "
+                    + $"{run.NodeMicroseconds, 13:0.0}  {run.ClientMicroseconds, 7:0.0}  {run.Failed, 6}"
             );
         }
 

@@ -190,7 +190,8 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
             if (!_acknowledged.WaitOne(Timeout))
             {
                 throw new BenchmarkFailedException(
-                    $"The follower didn't acknowledge entry {last} within {Timeout.TotalSeconds:0} s. Status of the node's failure task: {_runtime.Failed.Status}."
+                    $"The follower didn't acknowledge entry {last} within {Timeout.TotalSeconds:0} s. "
+                        + $"Status of the node's failure task: {_runtime.Failed.Status}."
                 );
             }
         }

@@ -60,7 +60,8 @@ internal sealed class HttpCaller : IDisposable
     {
         string request = string.Create(
             CultureInfo.InvariantCulture,
-            $"POST {target} HTTP/1.1\r\nHost: {_url.Authority}\r\n{Login}Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
+            $"POST {target} HTTP/1.1\r\nHost: {_url.Authority}\r\n{Login}Content-Type: "
+                + $"application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
         );
         _buffer = _buffer.Length < request.Length ? new byte[request.Length * 2] : _buffer;
         int count = Encoding.ASCII.GetBytes(request, _buffer);
@@ -101,7 +102,8 @@ internal sealed class HttpCaller : IDisposable
     }
 
     /// <summary>Creates the exception for an unexpected response.</summary>
-    internal BenchmarkFailedException Refused() => new($"Unexpected response from {_url}: {Encoding.UTF8.GetString(Answer)}");
+    internal BenchmarkFailedException Refused() =>
+        new($"Unexpected response from {_url}: {Encoding.UTF8.GetString(Answer)}");
 
     public void Dispose() => _socket.Dispose();
 

@@ -18,7 +18,8 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"inserts over HTTP: 3 nodes, {RowsEach} rows per request, medians of {Rounds} interleaved rounds of {Seconds:0.0} s"
+            $"inserts over HTTP: 3 nodes, {RowsEach} rows per request, medians of {Rounds} interleaved rounds of "
+                + $"{Seconds:0.0} s"
         );
         text.AppendLine();
         text.AppendLine("clients  system  requests/s     rows/s    ratio   p50 ms   p99 ms");
@@ -36,7 +37,8 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
         void Append(int clients, string system, HttpRun run, double? ratio) =>
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"{clients, 7}  {system, -6} {run.PerSecond, 11:N0} {run.PerSecond * RowsEach, 10:N0} {(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""), 8} {run.P50, 8:0.00} {run.P99, 8:0.00}"
+                $"{clients, 7}  {system, -6} {run.PerSecond, 11:N0} {run.PerSecond * RowsEach, 10:N0} "
+                    + $"{(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""), 8} {run.P50, 8:0.00} {run.P99, 8:0.00}"
             );
     }
 

@@ -47,7 +47,8 @@ internal sealed class EtcdLogRival
             status == 0 && double.TryParse(output, NumberStyles.Float, CultureInfo.InvariantCulture, out double median)
             ? median
             : throw new BenchmarkFailedException(
-                $"{Script} must print a latency in microseconds, but didn't. It exited with status {status}. {errors.Trim()}"
+                $"{Script} must print a latency in microseconds, but didn't. It exited with status {status}. "
+                    + $"{errors.Trim()}"
             );
     }
 

@@ -101,8 +101,7 @@ internal sealed record LogArguments
                 || numbers[i] > most
             )
             {
-                error =
-                    $"{option} values must be from {least} to {most}, but got '{value}'. Example: {option} {least}";
+                error = $"{option} values must be from {least} to {most}, but got '{value}'. Example: {option} {least}";
             }
         }
 
@@ -127,7 +126,8 @@ internal sealed record LogArguments
         if (!Parts.Contains(value, StringComparer.Ordinal))
         {
             error =
-                $"--only must be {string.Join(", ", Parts[..^1])} or {Parts[^1]}, but was '{value}'. Omit it to run all parts.";
+                $"--only must be {string.Join(", ", Parts[..^1])} or {Parts[^1]}, but was '{value}'. "
+                + "Omit it to run all parts.";
         }
 
         return value;

@@ -43,7 +43,8 @@ internal sealed class FamilyScript : TransactionScript
                 return last == _firstChild
                     ? null
                     : throw new BenchmarkFailedException(
-                        $"The first child of parent {_parent} was inserted with ID {_firstChild}, but read back with ID {last}."
+                        $"The first child of parent {_parent} was inserted with ID {_firstChild}, but read back "
+                            + $"with ID {last}."
                     );
         }
     }

@@ -21,7 +21,8 @@ internal sealed record WireReport(IReadOnlyList<WireReport.Row> Rows)
         {
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"  {row.Message, -20}  {row.PerSecond, 12:N0}  {row.Nanoseconds, 8:N1}  {row.WireBytes, 18:N1}  {row.Bytes, 12:0.##}"
+                $"  {row.Message, -20}  {row.PerSecond, 12:N0}  {row.Nanoseconds, 8:N1}  {row.WireBytes, 18:N1}  "
+                    + $"{row.Bytes, 12:0.##}"
             );
         }
 

@@ -39,7 +39,9 @@ internal sealed class HranaDatabase(NodeChoice nodes, HttpClient http) : IDataba
             if (result.GetProperty("type").GetString() == "error")
             {
                 JsonElement error = result.GetProperty("error");
-                string code = error.TryGetProperty("code", out JsonElement codeElement) ? codeElement.GetString() ?? "" : "";
+                string code = error.TryGetProperty("code", out JsonElement codeElement)
+                    ? codeElement.GetString() ?? ""
+                    : "";
                 return Answer.Not(code == "OUTCOME_UNKNOWN", $"{code} {error.GetProperty("message").GetString()}");
             }
 

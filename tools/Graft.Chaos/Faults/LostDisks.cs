@@ -81,7 +81,8 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                 if (code == 0 || !output.Contains("is older than what", StringComparison.Ordinal))
                 {
                     findings.Add(
-                        $"machine {machine.Number} should have rejected an old copy of its data as outdated, but exited with status {code}: {output}"
+                        $"machine {machine.Number} should have rejected an old copy of its data as outdated, but "
+                            + $"exited with status {code}: {output}"
                     );
                 }
             }
@@ -126,7 +127,9 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                     (_, string status) = await _commands.TypeAsync(cancellation, "status");
                     if (RemoveCommand().Match(status) is not { Success: true } command)
                     {
-                        return isTried ? null : $"machine {machine.Number} lost its disk and hasn't been replaced: {status}";
+                        return isTried
+                            ? null
+                            : $"machine {machine.Number} lost its disk and hasn't been replaced: {status}";
                     }
 
                     isTried = true;

@@ -52,7 +52,9 @@ internal static class ListChecker
             {
                 foreach (Operation late in step.Where(each => latest is not null && each.Latest < latest.Begin))
                 {
-                    yield return $"{HistoryChecker.Name(late)} ended before {HistoryChecker.Name(latest!)} began, but is ordered after it";
+                    yield return $"{HistoryChecker.Name(late)} ended before {HistoryChecker.Name(latest!)} "
+                        + "began, but is "
+                        + "ordered after it";
                 }
 
                 latest = step.Append(latest).OfType<Operation>().MaxBy(static each => each.Begin);

@@ -16,12 +16,14 @@ internal static class LockChecker
             Operation take = same.First();
             if (same.Key == 0 || same.Count() > 1)
             {
-                yield return $"{HistoryChecker.Name(take)} and {same.Count() - 1} others received the fencing token {same.Key}, but tokens must be unique and nonzero";
+                yield return $"{HistoryChecker.Name(take)} and {same.Count() - 1} others received the fencing token "
+                    + $"{same.Key}, but tokens must be unique and nonzero";
             }
 
             if (latest is not null && take.End < latest.Begin)
             {
-                yield return $"{HistoryChecker.Name(take)} ended before {HistoryChecker.Name(latest)} began, but has a higher fencing token";
+                yield return $"{HistoryChecker.Name(take)} ended before {HistoryChecker.Name(latest)} began, but has a "
+                    + "higher fencing token";
             }
 
             latest = latest is null || take.Begin > latest.Begin ? take : latest;

@@ -46,7 +46,9 @@ internal static class RegisterChecker
         {
             if (solid[place].FirstEnd < solid[place - 1].LastBegin)
             {
-                yield return $"register {operations[0].Key} held both {solid[place - 1].Value} and {solid[place].Value} at {solid[place].FirstEnd}";
+                yield return $"register {operations[0].Key} held both {solid[place - 1].Value} and "
+                    + $"{solid[place].Value} "
+                    + $"at {solid[place].FirstEnd}";
             }
         }
 
@@ -55,7 +57,9 @@ internal static class RegisterChecker
             int around = Array.FindLastIndex(solid, zone => zone.FirstEnd < loose.LastBegin);
             if (around >= 0 && loose.FirstEnd < solid[around].LastBegin)
             {
-                yield return $"register {operations[0].Key} held {solid[around].Value} throughout the interval in which {loose.Value} was written, at {loose.LastBegin}";
+                yield return $"register {operations[0].Key} held {solid[around].Value} throughout the "
+                    + "interval in which "
+                    + $"{loose.Value} was written, at {loose.LastBegin}";
             }
         }
     }

@@ -14,7 +14,8 @@ internal static class SetChecker
             var found = read.Result!.ToHashSet();
             foreach (Operation lost in adds.Where(add => add.Latest < read.Begin && !found.Contains(add.Value!.Value)))
             {
-                yield return $"{HistoryChecker.Name(lost)} was acknowledged but is missing from the read at {read.Begin}";
+                yield return $"{HistoryChecker.Name(lost)} was acknowledged but is missing from the read "
+                    + $"at {read.Begin}";
             }
 
             foreach (

@@ -31,7 +31,9 @@ internal sealed class ClusterLogin
             ["init", directory, "--secret", "--cert", names],
             CancellationToken.None
         );
-        return code == 0 ? new ClusterLogin(directory) : throw new IOException($"graft init exited with status {code}: {output}");
+        return code == 0
+            ? new ClusterLogin(directory)
+            : throw new IOException($"graft init exited with status {code}: {output}");
     }
 
     /// <summary>Configures a machine's nodes and commands to use the secret and the certificates.</summary>

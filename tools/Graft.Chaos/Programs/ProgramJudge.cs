@@ -51,7 +51,12 @@ internal sealed class ProgramJudge(string notes, Uri[] proxies, Findings finding
                     writer.Confirmed.Where(each => !present.Contains(each))
                 );
                 HashSet<long> begun = after.Single(each => each.Writer == writer.Writer).Begun;
-                ReportWrites(when, writer, "is present but was never sent", present.Where(each => !begun.Contains(each)));
+                ReportWrites(
+                    when,
+                    writer,
+                    "is present but was never sent",
+                    present.Where(each => !begun.Contains(each))
+                );
             }
 
             return answer.RootElement.GetProperty("digest").GetString();
@@ -90,7 +95,10 @@ internal sealed class ProgramJudge(string notes, Uri[] proxies, Findings finding
         {
             try
             {
-                using HttpResponseMessage response = await _http.GetAsync(new Uri(proxies[place], "judge"), cancellation);
+                using HttpResponseMessage response = await _http.GetAsync(
+                    new Uri(proxies[place], "judge"),
+                    cancellation
+                );
                 string text = await response.Content.ReadAsStringAsync(cancellation);
                 if (response.IsSuccessStatusCode)
                 {

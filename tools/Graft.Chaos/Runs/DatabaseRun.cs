@@ -208,7 +208,8 @@ internal sealed class DatabaseRun : LayerRun
     {
         ILookup<string, Operation> all = _history.All.ToLookup(static each => each.Outcome, StringComparer.Ordinal);
         int writes = all[Operation.Ok].Count(static each => each.Value is not null);
-        return $"{writes} writes and {all[Operation.Ok].Count() - writes} reads succeeded, {all[Operation.Failed].Count()} "
+        return $"{writes} writes and {all[Operation.Ok].Count() - writes} reads succeeded, "
+            + $"{all[Operation.Failed].Count()} "
             + $"failed, {all[Operation.Unknown].Count()} unknown";
     }
 

@@ -136,7 +136,8 @@ internal sealed class ProgramRun : LayerRun
         if (lives.LeftBehind > 0)
         {
             Console.WriteLine(
-                $"  {lives.LeftBehind} application instances kept running after both their node and their supervisor were killed or frozen"
+                $"  {lives.LeftBehind} application instances kept running after both their node and their "
+                    + "supervisor were killed or frozen"
             );
         }
     }

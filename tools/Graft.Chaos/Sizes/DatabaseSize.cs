@@ -51,7 +51,8 @@ internal sealed record DatabaseSize(double Gigabytes, long Rows)
             : throw new FormatException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"These options give rows of {bytes} bytes, but a row must have {RowBytesMin} to {RowBytesMax} bytes. Change --rows."
+                    $"These options give rows of {bytes} bytes, but a row must have {RowBytesMin} to {RowBytesMax} "
+                        + $"bytes. Change --rows."
                 )
             );
     }

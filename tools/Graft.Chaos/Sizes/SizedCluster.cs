@@ -241,7 +241,9 @@ internal sealed class SizedCluster(string root, DatabaseSize size, MachineNetwor
             string found = await database.ReadOwnAsync(place, Sql, cancellation);
             if (found != expected)
             {
-                throw new InvalidDataException($"machine {place + 1} returned '{found}', but '{expected}' was expected");
+                throw new InvalidDataException(
+                    $"machine {place + 1} returned '{found}', but '{expected}' was expected"
+                );
             }
         }
 

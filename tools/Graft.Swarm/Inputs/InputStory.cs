@@ -159,7 +159,10 @@ internal sealed partial class InputStory : IDisposable
     {
         if (answer.Refusal is { } failed && _plain.WhyNotVacuum(step.Calls[0]) is { } why)
         {
-            Expect(failed.Message.StartsWith(why, StringComparison.Ordinal), $"VACUUM failed with different errors. Expected: {why}. Actual: {failed}");
+            Expect(
+                failed.Message.StartsWith(why, StringComparison.Ordinal),
+                $"VACUUM failed with different errors. Expected: {why}. Actual: {failed}"
+            );
             return;
         }
 
@@ -349,7 +352,10 @@ internal sealed partial class InputStory : IDisposable
         string given = AnswerText.Of(results, hasRowIds);
         string expected = AnswerText.Of(plain, hasRowIds);
         Note(given);
-        Expect(given == expected, $"the result differs from plain SQLite's\n--- SQLite\n{expected}\n--- Graft\n{given}");
+        Expect(
+            given == expected,
+            $"the result differs from plain SQLite's\n--- SQLite\n{expected}\n--- Graft\n{given}"
+        );
     }
 
     /// <summary>Whether SQL names one of the virtual tables that scripts create.</summary>
@@ -406,7 +412,9 @@ internal sealed partial class InputStory : IDisposable
                 is { } difference
         )
         {
-            throw new InputFault($"{who} has different rows than the first node\n{difference}\n--- the last result\n{_lastAnswer}");
+            throw new InputFault(
+                $"{who} has different rows than the first node\n{difference}\n--- the last result\n{_lastAnswer}"
+            );
         }
     }
 
@@ -418,7 +426,8 @@ internal sealed partial class InputStory : IDisposable
         {
             Expect(
                 answers[i].Span.SequenceEqual(_answers[i].Span),
-                $"{who} returned a different result for input {_batch[i].Number}\n--- the first node\n{Show(_answers[i])}\n--- "
+                $"{who} returned a different result for input {_batch[i].Number}\n--- the first node\n"
+                    + $"{Show(_answers[i])}\n--- "
                     + $"{who}\n{Show(answers[i])}"
             );
         }

@@ -3,7 +3,10 @@ using Graft.Storage;
 
 namespace Graft.Swarm;
 
-/// <summary>An open transaction on a copy of the first node's database. The copy replaces the fork of the database on which a real node runs an interactive transaction.</summary>
+/// <summary>
+/// An open transaction on a copy of the first node's database. The copy replaces the fork of the database on which a
+/// real node runs an interactive transaction.
+/// </summary>
 internal sealed class OpenInput : IDisposable
 {
     private const string File = "fork.db";

@@ -57,8 +57,8 @@ internal sealed class StatementDraws(SeededRandom random, ValueDraws values, Exp
         random.Next(0, 19) switch
         {
             <= 4 => $"{With()}INSERT{Pick(Conflicts)} INTO {Table()}{Rows()}{Returning()}",
-            5 =>
-                $"INSERT{Pick(Conflicts)} INTO {Table()}(a, b) SELECT {Value()}, {Value()} FROM {Series()}{Returning()}",
+            5 => $"INSERT{Pick(Conflicts)} INTO {Table()}(a, b) SELECT {Value()}, {Value()} FROM "
+                + $"{Series()}{Returning()}",
             6 => $"INSERT INTO {Table()}(a, b) VALUES ({values.Small()}, {Value()}) ON "
                 + $"CONFLICT{Pick("", "(a)", "(a, b)", "(b) WHERE b > 1")}"
                 + Pick(
@@ -89,9 +89,9 @@ internal sealed class StatementDraws(SeededRandom random, ValueDraws values, Exp
             4 or 5 => $"{With()}SELECT {expressions.Draw(3, "a", "b")} FROM {Source()}{Where()}{Order()}",
             6 or 7 => $"SELECT {expressions.Aggregate("a", "b")}, {expressions.Aggregate("b")} FROM "
                 + $"{Source()}{Where()}{Group()}",
-            8 =>
-                $"SELECT {expressions.Aggregate("a", "b")} FROM (SELECT {values.Literal()} AS a, {values.Literal()} AS b "
-                    + $"UNION ALL SELECT {values.Literal()}, 1)",
+            8 => $"SELECT {expressions.Aggregate("a", "b")} FROM (SELECT {values.Literal()} AS a, "
+                + $"{values.Literal()} AS b "
+                + $"UNION ALL SELECT {values.Literal()}, 1)",
             9 =>
                 $"SELECT * FROM {Source()} AS x {Pick("JOIN", "LEFT JOIN", "FULL JOIN", "NATURAL JOIN", "RIGHT JOIN")} "
                     + $"{Source()} AS y{Order()}",

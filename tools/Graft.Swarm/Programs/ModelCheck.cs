@@ -9,7 +9,7 @@ internal static class ModelCheck
     {
         if (!isSo)
         {
-            throw new InvalidOperationException($"not so: {what}");
+            throw new InvalidOperationException($"invariant violated: {what}");
         }
     }
 

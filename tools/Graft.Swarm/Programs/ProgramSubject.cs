@@ -112,7 +112,9 @@ internal sealed class ProgramSubject
     {
         Started++;
         client.Mark(file.Length > 0 ? "ProgramStarted" : "ProgramStartedWithoutFile");
-        var program = new ProgramWorld(client, run, Name, file, log, (command, contents) => _confirmedCommits.Add((command, contents)));
+        var program = new ProgramWorld(client, run, Name, file, log, (command, contents) =>
+            _confirmedCommits.Add((command, contents))
+        );
         for (int left = client.Random.Next(1, 40); left > 0 && !program.IsOver; left--)
         {
             await program.WorkAsync(10);
@@ -145,7 +147,9 @@ internal sealed class ProgramSubject
     )
     {
         var expected = new List<(int Length, byte[] File, string What)>(
-            _receivedFiles.Select(static given => (given.Length, given.File, "an application's file must match the log"))
+            _receivedFiles.Select(static given =>
+                (given.Length, given.File, "an application's file must match the log")
+            )
         );
         foreach ((string command, byte[] file) in _confirmedCommits)
         {

@@ -107,7 +107,7 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
 
         if (!IsOver && _failed == 0)
         {
-            ModelCheck.True(!Guard.IsUnsettled, "the guard must have nothing left to repair after the application exits");
+            ModelCheck.True(!Guard.IsUnsettled, "the guard must have no pending work after the application exits");
             Confirm();
         }
     }
@@ -228,7 +228,10 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
             IsOver |= outcome == PageOutcome.RunIsOver;
             if (outcome == PageOutcome.Refused)
             {
-                ModelCheck.True(_log.IsDiskFull, $"a SQLite commit must not be rejected unless a disk is full: {_commit?.Reason}");
+                ModelCheck.True(
+                    _log.IsDiskFull,
+                    $"a SQLite commit must not be rejected unless a disk is full: {_commit?.Reason}"
+                );
                 _failed = header.Number;
             }
 

@@ -174,7 +174,8 @@ internal sealed class OpenTransactions
                 state.Run(open.Steps, out string? wrong);
                 if (wrong is not null)
                 {
-                    return $"a transaction must see the state in which it began: {open.Name} after {length} commands: {wrong}";
+                    return "a transaction must see the state in which it began: "
+                        + $"{open.Name} after {length} commands: {wrong}";
                 }
             }
         }
@@ -182,7 +183,11 @@ internal sealed class OpenTransactions
         return null;
     }
 
-    private async Task<bool> AskAllAsync(MultiStepClient client, SqlTransaction transaction, ObservedTransaction observed)
+    private async Task<bool> AskAllAsync(
+        MultiStepClient client,
+        SqlTransaction transaction,
+        ObservedTransaction observed
+    )
     {
         SeededRandom random = client.Random;
         long parent = random.Next(1, 9);
@@ -207,7 +212,8 @@ internal sealed class OpenTransactions
             }
 
             observed.Steps.AddRange(steps.Zip(answer.Results));
-            parent = observed.Steps.FindLast(static step => step.Step.Kind == StepKind.AddParent).Answer is SqlChange added
+            parent = observed.Steps.FindLast(static step => step.Step.Kind == StepKind.AddParent).Answer
+                is SqlChange added
                 ? added.LastRowId
                 : parent;
         }

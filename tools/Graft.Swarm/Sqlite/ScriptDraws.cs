@@ -26,19 +26,28 @@ internal sealed class ScriptDraws(SeededRandom random)
     /// <summary>The tables, views and triggers that most requests use.</summary>
     internal const string Schema =
         "CREATE TABLE a(id INTEGER PRIMARY KEY, x DEFAULT (random()), y TEXT DEFAULT CURRENT_TIMESTAMP, z UNIQUE);"
-        + " CREATE TABLE b(id INTEGER PRIMARY KEY AUTOINCREMENT, x, y REFERENCES a(id) DEFERRABLE INITIALLY DEFERRED, z AS (typeof(x)));"
+        + " CREATE TABLE b(id INTEGER PRIMARY KEY AUTOINCREMENT, x, y REFERENCES a(id) DEFERRABLE INITIALLY "
+        + "DEFERRED, z AS (typeof(x)));"
         + " CREATE TABLE c(x, y, z REAL, CHECK (x IS NULL OR x <> 13));"
-        + " CREATE TABLE k(id INTEGER PRIMARY KEY, x REFERENCES a(id) ON DELETE CASCADE ON UPDATE SET NULL, y, z NOT NULL DEFAULT 5);"
+        + " CREATE TABLE k(id INTEGER PRIMARY KEY, x REFERENCES a(id) ON DELETE CASCADE ON UPDATE SET NULL, y, z "
+        + "NOT NULL DEFAULT 5);"
         + " CREATE TABLE w(x, y, z, PRIMARY KEY (x, y)) WITHOUT ROWID;"
         + " CREATE TABLE s(id INTEGER PRIMARY KEY, x, y, z);"
         + " CREATE INDEX ay ON a(y, x); CREATE INDEX cx ON c(x) WHERE y IS NOT NULL; CREATE INDEX cz ON c(abs(z));"
-        + " CREATE VIEW v AS SELECT a.id AS id, random() AS r, a.x + 1 AS x, b.y AS y, strftime('%f') AS t FROM a LEFT JOIN b ON a.id=b.y;"
-        + " CREATE TRIGGER t1 AFTER INSERT ON a BEGIN INSERT INTO s(x, y, z) VALUES (new.id, random(), total_changes()); END;"
-        + " CREATE TRIGGER t2 BEFORE DELETE ON b WHEN old.id % 3 = 0 BEGIN UPDATE c SET y=changes() WHERE rowid=old.id; END;"
-        + " CREATE TRIGGER t3 AFTER UPDATE OF z ON c BEGIN SELECT CASE new.z WHEN 7 THEN RAISE(ROLLBACK, 'seven') WHEN 8 THEN RAISE(ABORT, 'eight') WHEN 9 THEN RAISE(FAIL, 'nine') WHEN 10 THEN RAISE(IGNORE) END; END;"
-        + " CREATE TRIGGER t4 INSTEAD OF INSERT ON v BEGIN INSERT OR IGNORE INTO a(id, x) VALUES (new.id, new.x); INSERT INTO b(x, y) VALUES (last_insert_rowid(), new.id); END;"
-        + " CREATE VIRTUAL TABLE f USING fts5(x, y); CREATE VIRTUAL TABLE g USING fts4(x, y); CREATE VIRTUAL TABLE h USING rtree(id, x, y);"
-        + " CREATE TRIGGER t5 AFTER INSERT ON c BEGIN INSERT INTO f(x, y) VALUES (new.x, new.y); INSERT INTO g(x, y) VALUES (new.y, new.x); END";
+        + " CREATE VIEW v AS SELECT a.id AS id, random() AS r, a.x + 1 AS x, b.y AS y, strftime('%f') AS t FROM a "
+        + "LEFT JOIN b ON a.id=b.y;"
+        + " CREATE TRIGGER t1 AFTER INSERT ON a BEGIN INSERT INTO s(x, y, z) VALUES (new.id, random(), "
+        + "total_changes()); END;"
+        + " CREATE TRIGGER t2 BEFORE DELETE ON b WHEN old.id % 3 = 0 BEGIN UPDATE c SET y=changes() WHERE "
+        + "rowid=old.id; END;"
+        + " CREATE TRIGGER t3 AFTER UPDATE OF z ON c BEGIN SELECT CASE new.z WHEN 7 THEN RAISE(ROLLBACK, 'seven') "
+        + "WHEN 8 THEN RAISE(ABORT, 'eight') WHEN 9 THEN RAISE(FAIL, 'nine') WHEN 10 THEN RAISE(IGNORE) END; END;"
+        + " CREATE TRIGGER t4 INSTEAD OF INSERT ON v BEGIN INSERT OR IGNORE INTO a(id, x) VALUES (new.id, new.x); "
+        + "INSERT INTO b(x, y) VALUES (last_insert_rowid(), new.id); END;"
+        + " CREATE VIRTUAL TABLE f USING fts5(x, y); CREATE VIRTUAL TABLE g USING fts4(x, y); "
+        + "CREATE VIRTUAL TABLE h USING rtree(id, x, y);"
+        + " CREATE TRIGGER t5 AFTER INSERT ON c BEGIN INSERT INTO f(x, y) VALUES (new.x, new.y); "
+        + "INSERT INTO g(x, y) VALUES (new.y, new.x); END";
 
     internal SqlRequest[] Script()
     {
@@ -123,14 +132,16 @@ internal sealed class ScriptDraws(SeededRandom random)
             0 or 1 or 2 or 3 => Insert(),
             4 or 5 => $"UPDATE{Pick(Conflicts)} {Table()} SET {Column()}={Expression(2)}{Where()}{Returning()}",
             6 => $"DELETE FROM {Table()}{Where()}{Returning()}",
-            7 or 8 =>
-                $"SELECT {Expression(2)}, {Expression(1)} FROM {Table()}{Where()} ORDER BY {Pick("1", "random()", "rowid", "2 DESC", "x, y, z")} LIMIT {random.Next(0, 9)}",
-            9 =>
-                $"SELECT count(*), total(x), group_concat(quote(y)), {Aggregate()} FROM (SELECT * FROM {Table()}{Where()} ORDER BY x, y, z)",
-            10 =>
-                $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {random.Next(1, 60)}) INSERT{Pick(Conflicts)} INTO {Table()}(x, y, z) SELECT i, {Expression(1, "i")}, {Expression(1, "i")} FROM n{Pick("", " ORDER BY random()")}",
-            11 =>
-                $"INSERT INTO a(id, x, z) VALUES ({Id()}, {Expression(1, "1")}, {Small()}) ON CONFLICT({Pick("id", "z")}) DO {Pick("NOTHING", "UPDATE SET x=excluded.x || a.x", "UPDATE SET y=random() WHERE a.id > 3")}{Returning()}",
+            7 or 8 => $"SELECT {Expression(2)}, {Expression(1)} FROM {Table()}{Where()} ORDER BY "
+                + $"{Pick("1", "random()", "rowid", "2 DESC", "x, y, z")} LIMIT {random.Next(0, 9)}",
+            9 => $"SELECT count(*), total(x), group_concat(quote(y)), {Aggregate()} FROM (SELECT * FROM "
+                + $"{Table()}{Where()} ORDER BY x, y, z)",
+            10 => $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {random.Next(1, 60)}) "
+                + $"INSERT{Pick(Conflicts)} INTO {Table()}(x, y, z) SELECT i, {Expression(1, "i")}, "
+                + $"{Expression(1, "i")} FROM n{Pick("", " ORDER BY random()")}",
+            11 => $"INSERT INTO a(id, x, z) VALUES ({Id()}, {Expression(1, "1")}, {Small()}) ON "
+                + $"CONFLICT({Pick("id", "z")}) DO "
+                + $"{Pick("NOTHING", "UPDATE SET x=excluded.x || a.x", "UPDATE SET y=random() WHERE a.id > 3")}{Returning()}",
             12 => $"INSERT INTO v(id, x) VALUES ({Id()}, {Expression(1, "2")})",
             13 => Pick(
                 "SELECT * FROM v ORDER BY id, y LIMIT 5",
@@ -156,8 +167,8 @@ internal sealed class ScriptDraws(SeededRandom random)
                 "PRAGMA user_version=" + random.Next(0, 9),
                 "PRAGMA table_info(a)"
             ),
-            20 =>
-                $"SELECT j.key, j.value, json_extract({Expression(1, "3")}, '$.a') FROM json_each({Pick("'[1,2,{\"a\":null}]'", "'{\"a\":1.5e300,\"b\":\"\\u00e9\"}'", "json_array(random() & 7, ?)", "'[broken'")}) AS j",
+            20 => $"SELECT j.key, j.value, json_extract({Expression(1, "3")}, '$.a') FROM "
+                + $"json_each({Pick("'[1,2,{\"a\":null}]'", "'{\"a\":1.5e300,\"b\":\"\\u00e9\"}'", "json_array(random() & 7, ?)", "'[broken'")}) AS j",
             21 => $"INSERT INTO k(id, x, y) SELECT id, id, {Expression(1, "y")} FROM a LIMIT {random.Next(0, 4)}",
             22 => $"UPDATE c SET z={random.Next(5, 11)}{Where()}",
             23 => Wrong(),
@@ -170,7 +181,8 @@ internal sealed class ScriptDraws(SeededRandom random)
     private string Insert()
     {
         string row() => $"({Expression(2, "1")}, {Expression(1, "2")}, {Expression(1, "3")})";
-        return $"INSERT{Pick(Conflicts)} INTO {Table()}(x, y, z) VALUES {row()}{(random.Chance(400) ? ", " + row() : string.Empty)}{Returning()}";
+        return $"INSERT{Pick(Conflicts)} INTO {Table()}(x, y, z) VALUES "
+            + $"{row()}{(random.Chance(400) ? ", " + row() : string.Empty)}{Returning()}";
     }
 
     private string Search() =>
@@ -193,14 +205,15 @@ internal sealed class ScriptDraws(SeededRandom random)
             2 => $"CREATE TABLE d{n} AS SELECT random() AS r, x, y, z FROM {Table()}",
             3 => $"ALTER TABLE d{n} ADD COLUMN {Pick("n1", "n2")} DEFAULT {Small()}",
             4 => $"ALTER TABLE d{n} RENAME TO d{random.Next(0, 3)}",
-            5 =>
-                $"ALTER TABLE {Pick("d0", "s")} {Pick("DROP COLUMN y", "RENAME COLUMN z TO zz", "RENAME COLUMN zz TO z")}",
+            5 => $"ALTER TABLE {Pick("d0", "s")} "
+                + $"{Pick("DROP COLUMN y", "RENAME COLUMN z TO zz", "RENAME COLUMN zz TO z")}",
             6 => $"CREATE INDEX i{n} ON {Table()}({Column()}, {Column()})",
             7 => $"DROP INDEX {Pick("i0", "i1", "ay", "cx")}",
             8 => $"CREATE VIEW IF NOT EXISTS v{n} AS SELECT random() AS x, y, z FROM {Table()}",
             9 => $"DROP VIEW IF EXISTS v{n}",
-            10 =>
-                $"CREATE TRIGGER IF NOT EXISTS tr{n} AFTER {Pick("INSERT", "DELETE", "UPDATE")} ON {Table()} BEGIN UPDATE s SET y=random() WHERE id=changes(); INSERT{Pick(Conflicts)} INTO {Pick("s", "d0", "c")}(x) VALUES ({Small()}); END",
+            10 => $"CREATE TRIGGER IF NOT EXISTS tr{n} AFTER {Pick("INSERT", "DELETE", "UPDATE")} ON {Table()} BEGIN "
+                + $"UPDATE s SET y=random() WHERE id=changes(); INSERT{Pick(Conflicts)} INTO "
+                + $"{Pick("s", "d0", "c")}(x) VALUES ({Small()}); END",
             11 => $"DROP TRIGGER IF EXISTS tr{n}",
             _ => $"CREATE VIRTUAL TABLE IF NOT EXISTS d{n} USING {Pick("fts5(x, y, z)", "fts4(x, y, z)")}",
         };

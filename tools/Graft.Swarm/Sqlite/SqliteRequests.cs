@@ -167,7 +167,10 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
         Task filled = FillAsync(machine, file);
         return filled.IsCompletedSuccessfully
             ? file.ToArray()
-            : throw new InvalidOperationException("The inline state machine failed or didn't complete synchronously.", filled.Exception);
+            : throw new InvalidOperationException(
+                "The inline state machine failed or didn't complete synchronously.",
+                filled.Exception
+            );
     }
 
     // Completes synchronously.

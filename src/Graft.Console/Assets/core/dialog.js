@@ -109,7 +109,7 @@ export function ask(question) {
     if (event.target === dialog && !isWarned && !state.isBusy && isTouched?.()) {
       event.preventDefault();
       isWarned = true;
-      state.error = 'What you have changed here is not saved. Press Escape again to drop it.';
+      state.error = 'You have unsaved changes. Press Escape again to discard them.';
       draw();
     }
   });
@@ -137,7 +137,7 @@ export function ask(question) {
   );
 }
 
-/** @param {string} text A message to show at the bottom of the page for a few seconds. */
+/** @param {string} text A toast message to show at the bottom of the page for a few seconds. */
 export function tell(text) {
   const host = document.getElementById('told');
   if (host) {
@@ -155,7 +155,7 @@ export async function copy(text) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
-    // navigator.clipboard requires a secure context, so it is missing over plain HTTP from another machine.
+    // navigator.clipboard requires a secure context, which plain HTTP from another machine is not.
     const field = document.createElement('textarea');
     field.value = text;
     (document.querySelector('dialog[open]') ?? document.body).append(field);

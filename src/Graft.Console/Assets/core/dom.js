@@ -44,7 +44,7 @@ export function h(name, props, ...children) {
 }
 
 /**
- * Describes an element that the caller creates and updates, such as an editor. The renderer only positions it.
+ * Describes an element that the caller creates and updates, such as an editor. The renderer only positions the element.
  * @param {any} key Identifies the element, which is recreated when the key changes.
  * @param {() => { element: Element, dispose?: () => void }} create
  * @returns {Node_}
@@ -54,7 +54,7 @@ export function own(key, create) {
 }
 
 /**
- * Memoizes a subtree, so that it is neither rebuilt nor diffed while its inputs are unchanged.
+ * Memoizes a subtree, which is then neither rebuilt nor diffed while the inputs are unchanged.
  * @template {any[]} T
  * @param {(...inputs: T) => Node_} describe
  * @returns {(...inputs: T) => Node_}

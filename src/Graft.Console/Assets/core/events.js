@@ -3,13 +3,13 @@
 // one tab reads the stream and forwards each event to the others.
 //
 // The tabs coordinate over a BroadcastChannel: the tab that has been reading the longest continues, and another takes
-// over if it goes silent. Web Locks would also work, but are available only over HTTPS and on localhost
+// over if that tab goes silent. Web Locks would also work, but are available only over HTTPS and on localhost
 // (https://www.w3.org/TR/web-locks/#api), and many clusters are accessed over plain HTTP.
 
 /**
  * @typedef {{ name: string, data: any, id: string, at?: number }} ServerEvent `at`: when the browser received it.
  * @typedef {(event: ServerEvent) => void} Receiver
- * Besides the server's events there are `down` (the stream has ended; data: why) and `refused` (data: the status).
+ * Besides the server's events there are `down` (the stream has ended; data: reason) and `refused` (data: the status).
  */
 
 const silenceMax = 3000;
@@ -138,7 +138,7 @@ export function share(path, receive) {
       }
     };
 
-    // A page in the back/forward cache resumes when it is shown again.
+    // Only stop reading, because a page in the back/forward cache may be shown again and resume.
     addEventListener('pagehide', () => {
       if (reading) {
         end();
@@ -184,7 +184,7 @@ async function read(path, tell, signal) {
           take(piece.value);
         }
 
-        tell({ name: 'down', data: 'the node has ended the connection', id: '' });
+        tell({ name: 'down', data: 'the node closed the connection', id: '' });
       }
     } catch {
       if (!signal.aborted) {

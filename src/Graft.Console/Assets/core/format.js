@@ -93,7 +93,7 @@ export function plural(number, one, many = `${one}s`) {
   return `${count(number)} ${number === 1 ? one : many}`;
 }
 
-/** @param {string} id A node id, shortened to its first character and its distinctive suffix. */
+/** @param {string} id A node ID, shortened to the first character and the distinctive suffix. */
 export function shortId(id) {
   return id.length > 8 ? `${id[0]}…${id.slice(-5)}` : id;
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// This browser's view of the cluster: the latest status, the node that reported it, and its age.
+// This browser's view of the cluster: the latest status, the node that reported it, and when.
 
 import { address, get, names, onLoginNeeded } from './api.js';
 import { share } from './events.js';
@@ -24,7 +24,7 @@ import { settings } from './settings.js';
 /** The number of samples to keep: 15 minutes at one per second. */
 const measurementsMax = 900;
 
-/** The current state. Only this module may modify it. */
+/** The current state, which only this module may modify. */
 export const live = {
   /** @type {Cluster | null} */
   cluster: null,
@@ -82,7 +82,7 @@ export function withNames(text) {
 
 names.in = withNames;
 
-/** @param {Member} node The node whose silence to return, in seconds; null if unknown. */
+/** @param {Member} node The node whose time since last contact to return, in seconds; null if unknown. */
 export function silence(node) {
   const alarm = live.cluster?.alarms?.find(each => each.id === `down ${node.id}`);
   const since = alarm?.since ? Math.max(0, Math.floor((Date.now() - Date.parse(alarm.since)) / 1000)) : null;
@@ -202,8 +202,8 @@ function soon() {
 }
 
 /**
- * Returns a fingerprint of the visible parts of a status. It omits the indexes that advance with every write, so that
- * they don't trigger an immediate redraw; pages are redrawn every second anyway.
+ * Returns a fingerprint of the visible parts of a status. The indexes that advance with every write are omitted, so
+ * that they don't trigger an immediate redraw; pages are redrawn every second anyway.
  * @param {Cluster} cluster
  */
 export function looksOf({ commit, applied, explanation: _, nodes, ...rest }) {

@@ -15,7 +15,7 @@ import { watch } from './live.js';
  */
 
 /**
- * The state of a fetch. `data` keeps its previous value during a reload and after a failed one.
+ * The state of a fetch. `data` keeps the previous value during a reload and after a failed one.
  * @template T
  * @typedef {object} Loaded
  * @property {T | null} data
@@ -58,8 +58,8 @@ export class Context {
   }
 
   /**
-   * Renders immediately. Unlike requesting an animation frame, this causes no paint if nothing changed. A hidden page
-   * defers rendering until it is visible.
+   * Renders immediately. Unlike requesting an animation frame, this causes no paint if nothing changed. Rendering is
+   * deferred while the page is hidden.
    */
   refresh() {
     document.hidden ? this.update() : this.signal.aborted || this.#draw();
@@ -121,7 +121,7 @@ export class Context {
     return loaded;
   }
 
-  /** Cancels the page's requests and timers, and runs its cleanup callbacks. */
+  /** Cancels the page's requests and timers, and runs the cleanup callbacks. */
   leave() {
     this.#leaving.abort();
   }

@@ -47,9 +47,9 @@ export async function showFrame(app) {
     }
   }
 
-  onKey('.', 'Pause or go on', togglePause);
-  onKey('?', 'Keys', () => openPalette('?'));
-  onKey('Ctrl+K', 'Find a page or an action', () => openPalette());
+  onKey('.', 'Pause or resume live updates', togglePause);
+  onKey('?', 'Keyboard shortcuts', () => openPalette('?'));
+  onKey('Ctrl+K', 'Search pages and actions', () => openPalette());
   onKey('/', 'Filter this page', () => {
     const field = main.querySelector('input[type=search]');
     field instanceof HTMLElement && field.focus();
@@ -103,10 +103,10 @@ async function show() {
   try {
     create = page
       ? (await page.load()).default
-      : () => problem('There is no such page', 'The address may be from another version.');
+      : () => problem('Page not found', 'This link may be from a different version of Graft.');
   } catch (error) {
     // Browsers don't retry a failed module import until the whole page is reloaded.
-    create = () => problem("This page couldn't be loaded", sentence(error), true);
+    create = () => problem('Failed to load this page', sentence(error), true);
   }
 
   if (path === openedPath) {
@@ -128,7 +128,7 @@ function problem(title, text, isToReload = false) {
       h(
         'div.actions',
         isToReload && h('button', { type: 'button', onclick: () => location.reload() }, 'Try again'),
-        h('a.button', { href: '#/' }, 'Go to the overview'),
+        h('a.button', { href: '#/' }, 'Go to Overview'),
       ),
     ],
   };
@@ -148,7 +148,7 @@ function frame() {
           focusHeading();
         },
       },
-      'Skip to the page',
+      'Skip to main content',
     ),
     bar(),
     navigation(location.hash, live.login, alarms, isMenuOpen),
@@ -174,10 +174,10 @@ function bar() {
     freshness(),
     h(
       'div.tools',
-      isReadOnly() && h('span.tag', { title: 'This page changes nothing' }, 'Read-only'),
+      isReadOnly() && h('span.tag', { title: 'Changes are disabled in this console' }, 'Read-only'),
       h(
         'button.tool.find',
-        { type: 'button', 'aria-label': 'Find a page or an action, Ctrl K', onclick: () => openPalette() },
+        { type: 'button', 'aria-label': 'Search pages and actions, Ctrl K', onclick: () => openPalette() },
         icon('search'),
         h('kbd', 'Ctrl K'),
       ),
@@ -186,7 +186,7 @@ function bar() {
         {
           type: 'button',
           'aria-pressed': live.isPaused,
-          title: 'Pause (.)',
+          title: 'Pause live updates (.)',
           'aria-label': 'Pause live updates',
           onclick: togglePause,
         },
@@ -197,7 +197,7 @@ function bar() {
         {
           type: 'button',
           title: `Theme: ${settings.theme}`,
-          'aria-label': `Theme: ${settings.theme}. Change to ${next}`,
+          'aria-label': `Theme: ${settings.theme}. Switch to ${next}`,
           onclick: () => {
             change({ theme: next });
             dispatchEvent(new Event('graft-frame'));
@@ -269,7 +269,7 @@ const tabs = memo(
 /**
  * @param {import('./pages.js').PageEntry} page
  * @param {string} hash
- * @param {string} levels The comma-separated levels of all alarms.
+ * @param {string} levels The comma-separated levels of all alerts.
  */
 function link(page, hash, levels) {
   const isHere = (parse(hash).path[0] ?? '') === page.path;
@@ -282,7 +282,7 @@ function link(page, hash, levels) {
     alarms.length > 0 &&
       h(
         'span.count',
-        { 'aria-label': plural(alarms.length, 'alarm'), class: !alarms.includes('error') && 'mild' },
+        { 'aria-label': plural(alarms.length, 'alert'), class: !alarms.includes('error') && 'mild' },
         alarms.length,
       ),
   );
@@ -300,7 +300,9 @@ function hear() {
   const leader = live.cluster?.leader;
   if (live.cluster && leader !== lastLeader) {
     if (lastLeader !== undefined) {
-      leader ? announce(`${nodeName(member(leader))} leads now`) : announce('The cluster has no leader', 'assertive');
+      leader
+        ? announce(`${nodeName(member(leader))} is now the leader`)
+        : announce('The cluster has no leader', 'assertive');
     }
 
     lastLeader = leader;

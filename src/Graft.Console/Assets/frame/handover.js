@@ -13,7 +13,7 @@ const patience = 3;
 /** @type {string | null} A single-use login token for another node. */
 let link = null;
 
-/** Keeps a fresh login link for other nodes, because this node can't issue one after it has failed. */
+/** Keeps a fresh login link for other nodes, because this node can't issue one after a failure. */
 export function keepLink() {
   const renew = async () => {
     if (live.login?.required && live.login.name !== null && live.state === 'live') {
@@ -48,8 +48,8 @@ export function handOver() {
     { role: 'alert' },
     h(
       'p',
-      h('strong', `${self ? nodeName(self) : location.host} has stopped answering.`),
-      ` What you see is ${span(Math.floor(age()))} old. This page tries again by itself.`,
+      h('strong', `${self ? nodeName(self) : location.host} is not responding.`),
+      ` The data on this page is ${span(Math.floor(age()))} old. Reconnecting…`,
     ),
     others.length > 0 &&
       h(
@@ -60,7 +60,7 @@ export function handOver() {
             h(
               i === 0 ? 'a.button.primary' : 'a.button',
               { key: node.id, href: placeAt(/** @type {string} */ (node.address)) },
-              `Continue on ${nodeName(node)}`,
+              `Switch to ${nodeName(node)}`,
             ),
           ),
       ),

@@ -42,7 +42,7 @@ export function loginPage() {
             h(
               'label.field',
               { key: 'name' },
-              h('span', 'Name'),
+              h('span', 'Username'),
               h('input', {
                 name: 'name',
                 created: (/** @type {HTMLElement} */ field) => setTimeout(() => field.focus()),
@@ -75,13 +75,13 @@ export function loginPage() {
             update();
           },
         },
-        isToken ? 'Use a name and a password' : 'Use a token',
+        isToken ? 'Use a username and password' : 'Use a token',
       ),
       h(
         'p.quiet',
-        'No account yet? On a machine of the cluster, ',
+        'No account yet? Run ',
         h('code', 'graft dashboard'),
-        ' prints an address that logs you in.',
+        ' on a cluster host to get a login link.',
       ),
     ),
   );

@@ -3,11 +3,11 @@
 
 /**
  * @typedef {object} PageEntry
- * @property {string} path The first segment of its route: `sql` for `#/sql?id=3`.
+ * @property {string} path The first segment of the route: `sql` for `#/sql?id=3`.
  * @property {string} title
- * @property {string} [keys] The global shortcut that opens it.
- * @property {string} [needs] The permission required to view it.
- * @property {string} [group] Its navigation group. Pages without one are reached only from other pages.
+ * @property {string} [keys] The global shortcut that opens the page.
+ * @property {string} [needs] The permission required to view the page.
+ * @property {string} [group] The navigation group. Pages without one are reached only from other pages.
  * @property {string} [icon]
  * @property {() => Promise<{ default: import('../core/page.js').Create }>} load
  */
@@ -40,7 +40,7 @@ export const pages = [
   },
   {
     path: 'log',
-    title: 'Log',
+    title: 'Raft log',
     keys: 'g l',
     needs: 'admin',
     group: 'Cluster',
@@ -102,7 +102,7 @@ export const pages = [
     title: 'Users',
     keys: 'g u',
     needs: 'admin',
-    group: 'Access',
+    group: 'Administration',
     icon: 'users',
     load: () => import('../pages/users.js'),
   },
@@ -110,7 +110,7 @@ export const pages = [
     path: 'settings',
     title: 'Settings',
     keys: 'g ,',
-    group: 'Access',
+    group: 'Administration',
     icon: 'settings',
     load: () => import('../pages/settings.js'),
   },

@@ -36,8 +36,8 @@ function choices(tables = []) {
         ]
       : []),
     { name: 'Download a backup…', hint: 'Backups', act: at(to('backups')) },
-    { name: 'Copy the address of this page', hint: '', act: () => copy(location.href) },
-    { name: live.isPaused ? 'Go on with live updates' : 'Pause live updates', hint: '.', act: togglePause },
+    { name: 'Copy link to this page', hint: '', act: () => copy(location.href) },
+    { name: live.isPaused ? 'Resume live updates' : 'Pause live updates', hint: '.', act: togglePause },
     ...['light', 'dark', 'system'].map(theme => ({
       name: `Theme: ${theme}`,
       hint: '',
@@ -67,7 +67,7 @@ export function openPalette(text = '') {
   let all = choices();
   let chosen = 0;
   dialog.className = 'palette';
-  dialog.setAttribute('aria-label', text === '?' ? 'Keys' : 'Find a page or an action');
+  dialog.setAttribute('aria-label', text === '?' ? 'Keyboard shortcuts' : 'Search pages and actions');
   document.body.append(dialog);
 
   /** @param {Choice | undefined} choice */
@@ -92,9 +92,9 @@ export function openPalette(text = '') {
               role: 'combobox',
               'aria-expanded': true,
               'aria-controls': 'found',
-              'aria-label': 'Find',
+              'aria-label': 'Search',
               'aria-activedescendant': found.length > 0 ? `found-${chosen}` : undefined,
-              placeholder: 'Go to a page, a table, a node, an action',
+              placeholder: 'Search pages, tables, nodes and actions',
               autocomplete: 'off',
               spellcheck: 'false',
               oninput: (/** @type {any} */ event) => {
@@ -115,7 +115,7 @@ export function openPalette(text = '') {
             }),
             h(
               'ul',
-              { id: 'found', role: 'listbox', 'aria-label': 'Found' },
+              { id: 'found', role: 'listbox', 'aria-label': 'Search results' },
               found.map((choice, i) =>
                 h(
                   'li',
@@ -131,7 +131,7 @@ export function openPalette(text = '') {
                 ),
               ),
             ),
-            found.length === 0 && h('p.quiet', 'Nothing has this name.'),
+            found.length === 0 && h('p.quiet', 'No results found.'),
           ],
     );
   };
@@ -162,7 +162,7 @@ export function openPalette(text = '') {
 function keysTable(close) {
   return h(
     'div.keys',
-    h('h2', 'Keys'),
+    h('h2', 'Keyboard shortcuts'),
     h(
       'dl',
       allKeys().map(({ keys, what }) =>
@@ -177,7 +177,7 @@ function keysTable(close) {
         ),
       ),
     ),
-    h('p.quiet', 'Single letters can be turned off in the settings.'),
+    h('p.quiet', 'You can turn off single-key shortcuts in Settings.'),
     h('div.actions', h('button', { type: 'button', onclick: close }, 'Close')),
   );
 }

@@ -24,12 +24,12 @@ export function freshness() {
         ? 'paused'
         : trust() === 'fresh'
           ? 'live'
-          : `last heard ${span(Math.floor(age()))} ago`;
+          : `updated ${span(Math.floor(age()))} ago`;
   return h(
     'p.stamp',
     {
       class: live.isPaused ? 'late' : live.heard === 0 ? 'late' : trust(),
-      title: `This page is the view of ${name}.`,
+      title: `This page shows the cluster state as reported by ${name}.`,
     },
     h('span.dot', { 'aria-hidden': 'true' }),
     h('span.stamp-node', h('span.wordy', 'served by '), h('strong', name)),

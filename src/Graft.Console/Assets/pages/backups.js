@@ -25,13 +25,13 @@ export default function backups(page) {
       .sort()
       .at(-1) ?? null;
 
-  /** Warns about unreachable nodes, because each node knows only of the backups it made. */
+  /** Warns about unreachable nodes, because each node records only its own backups. */
   const notHeard = () => {
     const silent = (live.cluster?.nodes ?? []).filter(node => !node.reachable).map(nodeName);
     return (
       all.data !== null &&
       silent.length > 0 &&
-      h('span.quiet', `. ${silent.join(' and ')} may know of ${last() ? 'a later one' : 'one'}, but can't be asked`)
+      h('span.quiet', `. ${silent.join(' and ')} (unreachable) may have recorded ${last() ? 'a later one' : 'one'}`)
     );
   };
 
@@ -81,28 +81,28 @@ export default function backups(page) {
         choice.restored &&
           notice(
             'ok',
-            h('p', { role: 'status' }, `All nodes have the data of ${choice.restored}.`),
-            h('a', { href: to('schema') }, 'Look at the tables'),
+            h('p', { role: 'status' }, `Restored ${choice.restored} on all nodes.`),
+            h('a', { href: to('schema') }, 'View tables'),
           ),
-        !mayChange('write') && notice('info', 'You may download a backup here, and restore none.'),
+        !mayChange('write') && notice('info', 'You can download backups. Restoring a backup requires write access.'),
         h(
           'div.columns',
           panel(
             'Download a backup',
-            h('p', 'One file with all data of one moment. Writes go on meanwhile.'),
+            h('p', 'A consistent copy of the whole database in one file. Writes continue during the backup.'),
             h(
               'dl.facts',
-              h('dt', 'Size'),
-              h('dd', `about ${size(bytes)}`),
+              h('dt', 'Estimated size'),
+              h('dd', size(bytes)),
               h('dt', 'Last backup'),
-              h('dd', all.data === null ? '…' : last() ? when(last()) : 'none that a node knows of', notHeard()),
+              h('dd', all.data === null ? '…' : last() ? when(last()) : 'none recorded', notHeard()),
             ),
             h(
               'fieldset.choice',
-              h('legend.unseen', 'Form'),
-              form('db', 'SQLite file', 'Opens in every SQLite program.'),
-              form('gz', 'SQLite file, compressed', 'With gzip.'),
-              form('sql', 'SQL', 'Text with all statements that make the data again.'),
+              h('legend.unseen', 'Format'),
+              form('db', 'SQLite file', 'Opens in any SQLite tool.'),
+              form('gz', 'SQLite file, compressed', 'Compressed with gzip.'),
+              form('sql', 'SQL dump', 'SQL statements that recreate the schema and data.'),
             ),
             choice.form !== 'sql' &&
               h(
@@ -112,12 +112,13 @@ export default function backups(page) {
                   checked: choice.isSmall,
                   onchange: (/** @type {any} */ event) => set({ isSmall: event.target.checked }),
                 }),
-                h('span', 'Compact it first', h('span.quiet', ' Smaller, and takes longer.')),
+                h('span', 'Compact with VACUUM', h('span.quiet', ' Produces a smaller file, but takes longer.')),
               ),
             isAlone &&
               notice(
                 'warning',
-                `Without a majority the file has what ${nodeName(servingNode())} has. It may lack the last writes.`,
+                `The cluster has no leader, so the backup uses the local data of ${nodeName(servingNode())}. ` +
+                  'Recent writes may be missing.',
               ),
             h(
               'div.actions',
@@ -126,17 +127,17 @@ export default function backups(page) {
                 {
                   href: link,
                   download: backupName(choice.form === 'gz' ? 'db.gz' : choice.form),
-                  onclick: () => tell('The browser downloads the backup'),
+                  onclick: () => tell('Backup download started'),
                 },
                 'Download',
               ),
             ),
             h(
               'details',
-              h('summary', 'Each night, by itself'),
-              h('p', 'A node keeps no backups. Have a machine fetch one, and keep it elsewhere:'),
+              h('summary', 'Schedule nightly backups'),
+              h('p', "Nodes don't store these backups. Download one with this command, and keep it off the cluster:"),
               command(`graft backup orders-$(date +%F).db -c ${servingNode()?.address ?? location.host}`),
-              h('p', 'On Linux, this line of ', h('code', 'crontab -e'), ' does it at 3:17 each night:'),
+              h('p', 'On Linux, add this line with ', h('code', 'crontab -e'), ' to run it every night at 03:17:'),
               command(
                 `17 3 * * * graft backup $HOME/orders-$(date +\\%F).db -c ${servingNode()?.address ?? location.host}`,
               ),
@@ -145,7 +146,7 @@ export default function backups(page) {
           mayChange('write') &&
             panel(
               'Restore',
-              h('p', 'A file replaces all data, on every node at the same moment. Users, tokens and members stay.'),
+              h('p', 'Restoring a database replaces all data on every node. Users, tokens and membership are kept.'),
               h(
                 'label.drop',
                 {
@@ -159,9 +160,9 @@ export default function backups(page) {
                 h(
                   'span.quiet',
                   isAlone
-                    ? 'This needs a majority of the voters.'
-                    : 'An SQLite database or SQL as text, also packed with gzip. You can drop it here. ' +
-                      'Nothing happens before you confirm.',
+                    ? 'Restoring requires a quorum and a leader.'
+                    : 'Choose or drop an SQLite database or SQL dump, optionally gzipped. ' +
+                      'Nothing changes until you confirm.',
                 ),
               ),
             ),

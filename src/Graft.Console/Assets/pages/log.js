@@ -99,7 +99,7 @@ export default function log(page) {
     await fetch({ count: pageSize }, 'new');
   };
 
-  /** @param {number} index The entry to show expanded, with its neighbours. */
+  /** @param {number} index The entry to show expanded, among the adjacent entries. */
   const goTo = async index => {
     [isTail, entries] = [false, []];
     opened.add(index);
@@ -125,7 +125,7 @@ export default function log(page) {
     }
   };
 
-  /** @param {number | string} [from] The index to put in the URL, which is kept current so that it can be shared. */
+  /** @param {number | string} [from] The index to put in the URL, which is kept current for sharing. */
   const say = (from = isTail ? '' : page.place.query.from) =>
     replace(to('log', { from, type: filter.kind, q: filter.text, own: filter.showsOwn && 1 }));
 
@@ -179,15 +179,15 @@ export default function log(page) {
       const waiting = (live.cluster?.commit ?? 0) - (entries[0]?.index ?? 0);
       const last = entries.at(-1)?.index ?? 0;
       return [
-        heading('Log', h('span.quiet', `${count(live.cluster?.commit)} entries are committed`)),
+        heading('Raft log', h('span.quiet', `${count(live.cluster?.commit)} entries committed`)),
         h(
           'form.filter-bar',
           { role: 'search', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
           h('input', {
             type: 'search',
             name: 'q',
-            placeholder: 'Find in SQL',
-            'aria-label': 'Find in SQL',
+            placeholder: 'Search SQL',
+            'aria-label': 'Search SQL',
             value: filter.text,
             oninput: (/** @type {any} */ event) => set({ text: event.target.value }),
           }),
@@ -195,16 +195,16 @@ export default function log(page) {
             'select',
             {
               name: 'type',
-              'aria-label': 'Kind of entry',
+              'aria-label': 'Entry type',
               value: filter.kind,
               onchange: (/** @type {any} */ event) => set({ kind: event.target.value }),
             },
             [
-              ['', 'All kinds'],
+              ['', 'All types'],
               ['Command', 'Writes'],
-              ['Membership', 'Members'],
-              ['NoOp', 'Terms'],
-              ['Announce', 'Nodes'],
+              ['Membership', 'Membership changes'],
+              ['NoOp', 'New terms'],
+              ['Announce', 'Node announcements'],
               ['OpenSession', 'Sessions'],
             ].map(([value, name]) => h('option', { key: value, value }, name)),
           ),
@@ -212,8 +212,8 @@ export default function log(page) {
             type: 'number',
             min: 1,
             name: 'from',
-            placeholder: 'Go to entry',
-            'aria-label': 'Go to entry',
+            placeholder: 'Go to index',
+            'aria-label': 'Go to index',
             onchange: (/** @type {any} */ event) => event.target.value && goTo(Number(event.target.value)),
           }),
           !filter.kind &&
@@ -224,7 +224,7 @@ export default function log(page) {
                 checked: filter.showsOwn,
                 onchange: (/** @type {any} */ event) => set({ showsOwn: event.target.checked }),
               }),
-              h('span', 'Also what nodes write for themselves'),
+              h('span', 'Show internal entries'),
             ),
         ),
         failure && notice('error', h('p', { role: 'alert' }, failure)),
@@ -232,28 +232,28 @@ export default function log(page) {
           'div.log-state',
           { role: 'status' },
           !isTail
-            ? h('button.small', { type: 'button', onclick: newest }, 'Back to the newest entries')
+            ? h('button.small', { type: 'button', onclick: newest }, 'Jump to latest')
             : waiting > 0 && scrollY > readingFrom
               ? h('button.small.primary', { type: 'button', onclick: () => scrollTo(0, 0) }, `${count(waiting)} new`)
               : h('span.quiet', live.isPaused ? 'Paused' : 'New entries appear at the top'),
         ),
         shown.length > 0
-          ? h('ol.log', { 'aria-label': 'Entries, the newest first' }, lines.map(lineOf))
+          ? h('ol.log', { 'aria-label': 'Log entries, newest first' }, lines.map(lineOf))
           : !isBusy &&
             !failure &&
-            h('p.quiet', entries.length > 0 ? 'No entry here fits the filter.' : 'The log is empty.'),
+            h('p.quiet', entries.length > 0 ? 'No loaded entries match the filter.' : 'The log is empty.'),
         h(
           'div.log-end',
           last > first
             ? h(
                 'button',
                 { type: 'button', disabled: isBusy, onclick: older },
-                isBusy ? 'Loading…' : filter.text || filter.kind ? 'Search further back' : 'Older entries',
+                isBusy ? 'Loading…' : filter.text || filter.kind ? 'Search older entries' : 'Load older entries',
               )
             : last > 1
-              ? h('p.quiet', `Entries 1 to ${count(last - 1)} are inside the snapshot.`)
-              : entries.length > 0 && h('p.quiet', 'This is the beginning.'),
-          h('span.quiet', plural(shown.length, 'entry', 'entries'), last > 0 && `, back to ${count(last)}`),
+              ? h('p.quiet', `Entries 1 to ${count(last - 1)} were compacted into a snapshot.`)
+              : entries.length > 0 && h('p.quiet', 'Start of the log.'),
+          h('span.quiet', plural(shown.length, 'entry', 'entries'), last > 0 && `, back to index ${count(last)}`),
         ),
       ];
     },
@@ -285,17 +285,17 @@ function describe(entry, isOpen, onToggle) {
       isOpen &&
         h(
           'div.log-details',
-          error && h('p.error-text', `It changed nothing: ${error}`),
+          error && h('p.error-text', `Failed without changing data: ${error}`),
           text && h('pre', text),
           values.length > 0 && h('pre.quiet', values.map(each => each.join(', ')).join('\n')),
           h(
             'p.quiet',
             [
-              `Entry ${count(index)}`,
+              `Index ${count(index)}`,
               `term ${term}`,
               kind,
               time && moment(time),
-              session && `session ${session}, write ${sequence}`,
+              session && `session ${session}, sequence ${sequence}`,
               bytes !== undefined && size(bytes),
             ]
               .filter(Boolean)
@@ -305,7 +305,7 @@ function describe(entry, isOpen, onToggle) {
             h(
               'div.actions',
               h('button.small', { type: 'button', onclick: () => copy(text) }, 'Copy'),
-              h('a.button.small', { href: to('sql', { q: text }) }, 'Open in SQL'),
+              h('a.button.small', { href: to('sql', { q: text }) }, 'Open in SQL editor'),
             ),
         ),
     ),

@@ -1,5 +1,5 @@
 // @ts-check
-// The members page: lists and changes cluster membership. Each change is previewed before it is made.
+// The members page: lists and changes cluster membership. Each change is previewed first.
 
 import { heading, notice, panel } from '../core/blocks.js';
 import { h } from '../core/dom.js';
@@ -31,7 +31,7 @@ export default function members(page) {
       const cluster = live.cluster;
       const canChange = mayChange('admin');
       if (!cluster) {
-        return [heading('Members'), h('p.quiet', { 'aria-busy': 'true' }, 'Asking this node for the members…')];
+        return [heading('Members'), h('p.quiet', { 'aria-busy': 'true' }, 'Loading members…')];
       }
 
       const { canLose, word } = verdict(cluster);
@@ -56,22 +56,23 @@ export default function members(page) {
         !hasMajority &&
           notice(
             'error',
-            h('p', 'Members can be changed again when a leader is there.'),
+            h('p', 'Membership changes are unavailable until the cluster has a leader.'),
             h(
               'p',
-              'Are the disks of the missing nodes lost? ',
+              'If the unreachable nodes have lost their data, run ',
               h('code', 'graft help no-quorum'),
-              ' leads through the recovery.',
+              ' for recovery steps.',
             ),
           ),
         panel(
-          `${plural(voters, 'voter')}, ${needed} needed, can lose ${canLose}`,
+          `${plural(voters, 'voter')}, quorum of ${needed}, tolerates ${plural(canLose, 'failure')}`,
           membersTable(cluster, canChange ? node => actions(node, hasMajority) : undefined),
           voters % 2 === 0 &&
             voters > 0 &&
             h(
               'p.quiet',
-              `${voters} voters can lose no more than ${voters - 1} could. An odd number serves you better.`,
+              `A cluster of ${voters} voters tolerates no more failures than a cluster of ${voters - 1}. ` +
+                'Use an odd number of voters.',
             ),
         ),
         alarmList((cluster.alarms ?? []).filter(alarm => /^(down|behind|versions)\b/.test(alarm.id))),

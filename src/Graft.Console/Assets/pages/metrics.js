@@ -84,11 +84,11 @@ export default function metrics(page) {
       return [
         heading(
           'Metrics',
-          h('span.quiet', `of ${nodeName(servingNode())}`),
+          h('span.quiet', `Node ${nodeName(servingNode())}`),
           h(
             'select',
             {
-              'aria-label': 'How far back',
+              'aria-label': 'Time range',
               value: range,
               onchange: (/** @type {any} */ event) => set({ range: event.target.value }),
             },
@@ -108,9 +108,9 @@ export default function metrics(page) {
         history.data && charts(history.data, until, room, as === 'table', cursor),
         h(
           'p.quiet',
-          'Everything that a node measures is at ',
+          'Prometheus can scrape all metrics of this node at ',
           h('a', { href: '../metrics' }, '/metrics'),
-          ', for Prometheus.',
+          '.',
         ),
       ];
     },
@@ -127,12 +127,12 @@ function figures(all, until, interval) {
   const moments = Array.from({ length: Math.ceil(length / step) }, (_, i) => length - 1 - i * step);
   return h(
     'section.panel',
-    { key: 'table', 'aria-label': 'Measurements' },
+    { key: 'table', 'aria-label': 'Metrics' },
     h(
       'div.table-room',
       h(
         'table',
-        { 'aria-label': 'Measurements, the newest first' },
+        { 'aria-label': 'Metrics, newest first' },
         h(
           'thead',
           h(

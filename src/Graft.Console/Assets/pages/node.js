@@ -1,5 +1,5 @@
 // @ts-check
-// The node page: a node's own status, and how the other nodes see it.
+// The node page: a node's own status, and its state as reported by the leader or the serving node.
 
 import { get, post } from '../core/api.js';
 import { heading, notice, panel, pending, when } from '../core/blocks.js';
@@ -36,7 +36,7 @@ export default function node(page) {
 
   const takeSnapshot = async () => {
     const { index } = await post('/api/v1/snapshots', undefined, { signal: page.signal, timeout: 120000 });
-    tell(`The snapshot has everything up to entry ${count(index)}`);
+    tell(`Snapshot taken at index ${count(index)}`);
     await snapshot.reload();
   };
 
@@ -50,10 +50,10 @@ export default function node(page) {
           live.cluster
             ? notice(
                 'info',
-                h('p', 'No member has this id. It may have been removed.'),
+                h('p', 'Node not found. It may have been removed from the cluster.'),
                 h('a', { href: to('members') }, 'All members'),
               )
-            : h('p.quiet', { 'aria-busy': 'true' }, 'Asking this node for the members…'),
+            : h('p.quiet', { 'aria-busy': 'true' }, 'Loading members…'),
         ];
       }
 
@@ -70,7 +70,7 @@ export default function node(page) {
           !seen.reachable && h('span.tag.error-text', 'down'),
           h(
             'div.page-actions',
-            !isServing() && seen.address && h('a.button', { href: placeAt(seen.address) }, 'Open its own view'),
+            !isServing() && seen.address && h('a.button', { href: placeAt(seen.address) }, "Open this node's console"),
             canChange &&
               seen.role === 'voter' &&
               !seen.leads &&
@@ -87,44 +87,37 @@ export default function node(page) {
         h(
           'div.columns',
           panel(
-            `As ${seen.source === 'leader' ? 'the leader' : nodeName(servingNode())} sees it`,
+            `Membership (reported by ${seen.source === 'leader' ? 'the leader' : nodeName(servingNode())})`,
             facts([
               ['State', stateOf(seen)],
-              ['Address', h('span.mono', seen.address ?? 'not known')],
-              [
-                'Trails by',
-                seen.leads
-                  ? 'nobody, it leads'
-                  : lag === undefined
-                    ? 'not known here'
-                    : plural(lag, 'entry', 'entries'),
-              ],
-              ['Last heard', heardOf(seen)],
-              ['Id', h('span.mono', seen.id)],
+              ['Address', h('span.mono', seen.address ?? 'unknown')],
+              ['Lag', seen.leads ? 'none (leader)' : lag === undefined ? 'unknown' : plural(lag, 'entry', 'entries')],
+              ['Last contact', heardOf(seen)],
+              ['ID', h('span.mono', seen.id)],
             ]),
           ),
           panel(
-            'As it sees itself',
+            'Raft state',
             answer?.error || (answer && !own)
-              ? notice('warning', withNames(answer.error ?? "It hasn't answered within half a second."))
+              ? notice('warning', withNames(answer.error ?? 'The node did not respond within 500 ms.'))
               : (pending(all) ??
                   facts([
-                    ['Leader', own.leader ? nodeName(member(own.leader)) : 'it knows none'],
+                    ['Leader', own.leader ? nodeName(member(own.leader)) : 'unknown'],
                     ['Term', count(own.term)],
-                    ['Applied', `entry ${count(own.applied)}`],
+                    ['Applied index', count(own.applied)],
                     ['Version', own.version],
-                    ['Asked', when(all.at)],
+                    ['Updated', when(all.at)],
                   ])),
           ),
           own?.vitals &&
             panel(
-              'Data and disk',
+              'Storage',
               disk(own.vitals),
               facts([
-                ['Database', size(own.vitals.database_size)],
-                ['Log', size(own.vitals.log_size)],
+                ['Database size', size(own.vitals.database_size)],
+                ['Log size', size(own.vitals.log_size)],
                 ...(seen.leads ? commits(own.vitals) : []),
-                ['Last backup', own.vitals.last_backup ? when(own.vitals.last_backup) : 'none known'],
+                ['Last backup', own.vitals.last_backup ? when(own.vitals.last_backup) : 'none recorded'],
               ]),
             ),
           isServing() &&
@@ -132,9 +125,9 @@ export default function node(page) {
             panel(
               'Process',
               facts([
-                ['Running since', when(status.data.node.start_time)],
-                ['Machine', `${status.data.os.hostname}, process ${status.data.os.pid}`],
-                ['Directory', h('span.mono', status.data.store.dir)],
+                ['Started', when(status.data.node.start_time)],
+                ['Host', `${status.data.os.hostname}, PID ${status.data.os.pid}`],
+                ['Data directory', h('span.mono', status.data.store.dir)],
                 [
                   'SQLite',
                   status.data.store.sqlite3
@@ -148,7 +141,7 @@ export default function node(page) {
                 [
                   'Snapshot',
                   snapshot.data?.bytes > 0
-                    ? `${size(snapshot.data.bytes)}, ${size(snapshot.data.bytes_behind)} of log since`
+                    ? `${size(snapshot.data.bytes)}, plus ${size(snapshot.data.bytes_behind)} of newer log entries`
                     : 'none yet',
                 ],
               ]),
@@ -183,8 +176,8 @@ function facts(rows) {
  */
 function commits({ commits_per_second: writes, commit_median_seconds: median }) {
   return [
-    ['Writes', `${figure(writes)}/s`],
-    ['Commit', median === null ? 'nothing lately' : `${latency(median)} in the median`],
+    ['Write rate', `${figure(writes)}/s`],
+    ['Commit latency', median === null ? 'no recent writes' : `${latency(median)} (median)`],
   ];
 }
 
@@ -195,8 +188,8 @@ function disk({ disk_free: free, disk_size: all }) {
     all &&
     h(
       'div.disk',
-      h('progress', { max: 1, value: 1 - free / all, 'aria-label': 'Disk used' }),
-      h('p.quiet.small-text', `${size(free)} of ${size(all)} free`),
+      h('progress', { max: 1, value: 1 - free / all, 'aria-label': 'Disk usage' }),
+      h('p.quiet.small-text', `${size(free)} free of ${size(all)}`),
     )
   );
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// The overview page: health, leader and fault tolerance. Without a quorum, it shows this node's local view.
+// The overview page: health, leader and fault tolerance. Without a quorum, the page shows this node's local view.
 
 import { get } from '../core/api.js';
 import { command, notice, panel } from '../core/blocks.js';
@@ -21,11 +21,11 @@ const signs = { ok: '✓', warning: '!', error: '✕' };
 /** The displayed metrics, most important first. @type {[string, string, string][]} */
 const figures = [
   ['writes', 'Writes', '1/s'],
-  ['commit_median', 'Commit, median', 's'],
-  ['commit_p99', 'Commit, slowest 1 %', 's'],
-  ['database', 'Database', 'bytes'],
-  ['log', 'Log', 'bytes'],
-  ['disk_free', 'Disk free', 'bytes'],
+  ['commit_median', 'Commit latency (p50)', 's'],
+  ['commit_p99', 'Commit latency (p99)', 's'],
+  ['database', 'Database size', 'bytes'],
+  ['log', 'Log size', 'bytes'],
+  ['disk_free', 'Free disk space', 'bytes'],
 ];
 
 /** The names that older nodes use for the same metrics. @type {Record<string, string>} */
@@ -50,7 +50,7 @@ export default function overview(page) {
   const ring = memo((/** @type {string} */ _looks) => topology(/** @type {any} */ (live.cluster)));
   const now = memo((/** @type {any} */ _metric, /** @type {any} */ data, /** @type {string} */ name) =>
     panel(
-      `${name} now`,
+      `Metrics for ${name}`,
       h(
         'div.figures',
         figures.map(each => measured(each, data)),
@@ -66,7 +66,7 @@ export default function overview(page) {
     render() {
       const cluster = live.cluster;
       if (!cluster) {
-        return [h('h1', 'Overview'), h('p.quiet', { 'aria-busy': 'true' }, 'Asking this node for the cluster…')];
+        return [h('h1', 'Overview'), h('p.quiet', { 'aria-busy': 'true' }, 'Loading cluster status…')];
       }
 
       if (reign !== `${cluster.term} ${cluster.leader}`) {
@@ -94,11 +94,11 @@ export default function overview(page) {
 function firstSteps() {
   return notice(
     'info',
-    h('p', h('strong', 'This database is empty.'), ' Bring your own, or begin with a new table.'),
+    h('p', h('strong', 'This database is empty.'), ' Restore an existing database, or create a table.'),
     h(
       'div.actions',
       h('a.button', { href: to('backups') }, 'Restore an SQLite file'),
-      h('a.button', { href: to('sql') }, 'Write SQL'),
+      h('a.button', { href: to('sql') }, 'Open SQL editor'),
     ),
   );
 }
@@ -120,7 +120,7 @@ function hero(cluster) {
     ),
     h(
       'dl.hero-facts',
-      fact('Can lose', count(canLose), canLose === 1 ? 'voter' : 'voters', canLose === 0 && 'warning-text'),
+      fact('Fault tolerance', count(canLose), canLose === 1 ? 'voter' : 'voters', canLose === 0 && 'warning-text'),
       fact('Voters up', `${cluster.quorum.reachable}`, `of ${cluster.quorum.voters}`),
       fact('Leader', leader ? h('a', { href: to('nodes', leader.id) }, nodeName(leader)) : 'none', ''),
       fact('Term', count(cluster.term), ''),
@@ -141,7 +141,7 @@ function silent(self, node) {
   const seconds = silence(node);
   return seconds === null
     ? `${self} has no connection to ${nodeName(node)}.`
-    : `${self} last heard ${nodeName(node)} ${span(seconds)} ago.`;
+    : `${self} last heard from ${nodeName(node)} ${span(seconds)} ago.`;
 }
 
 /** @param {import('../core/live.js').Cluster} cluster This node's view, shown with recovery advice. */
@@ -154,10 +154,10 @@ function noQuorum(cluster) {
     ),
     h(
       'p',
-      'Start the missing nodes again: the cluster goes on by itself. If their disks are lost, this guide helps:',
+      'Restart the unreachable nodes, and the cluster recovers automatically. If their data is lost, see this guide:',
     ),
     command('graft help no-quorum'),
-    h('p', h('a', { href: to('sql', { level: 'none' }) }, `Read what ${self} has`), ', which may be old.'),
+    h('p', h('a', { href: to('sql', { level: 'none' }) }, `Query the local data of ${self}`), ', which may be stale.'),
   ];
 }
 
@@ -189,7 +189,7 @@ function leadership(cluster, data) {
       h('h2', 'Leadership, last 24 hours'),
       h(
         'span.quiet',
-        cluster.leader === null ? 'nobody leads now' : changes > 0 ? plural(changes, 'change') : 'no change',
+        cluster.leader === null ? 'no current leader' : changes > 0 ? plural(changes, 'change') : 'no changes',
       ),
       h('a', { href: to('timeline') }, 'Timeline'),
     ),

@@ -120,14 +120,14 @@ function tableList(all, change) {
       'div.filters',
       h('input', {
         type: 'search',
-        placeholder: 'Table or column',
-        'aria-label': 'Find a table or column',
+        placeholder: 'Search tables and columns',
+        'aria-label': 'Search tables and columns',
         value: shown.search,
         oninput: (/** @type {any} */ event) => change({ search: event.target.value }),
       }),
       h(
         'label.check',
-        h('span', 'Order by'),
+        h('span', 'Sort by'),
         h(
           'select',
           { onchange: (/** @type {any} */ event) => change({ order: event.target.value }) },
@@ -144,7 +144,7 @@ function tableList(all, change) {
             checked: shown.hasInternal,
             onchange: (/** @type {any} */ event) => change({ hasInternal: event.target.checked }),
           }),
-          'Tables of SQLite itself',
+          'Show internal tables',
         ),
     ),
     h(
@@ -152,7 +152,7 @@ function tableList(all, change) {
       { 'aria-label': 'Tables' },
       list({
         label: 'Tables',
-        empty: 'No table or column has this name.',
+        empty: 'No tables or columns match your search.',
         rows: found,
         key: table => table.name,
         columns: [
@@ -170,7 +170,7 @@ function tableList(all, change) {
             // Views have no row count.
             cell: table => `${table.rows_exact === false && isCounted(table) ? 'about ' : ''}${count(table.rows)}`,
           },
-          { name: 'Size', isNumber: true, title: 'Without indexes', cell: table => size(table.bytes) },
+          { name: 'Size', isNumber: true, title: 'Excluding indexes', cell: table => size(table.bytes) },
           {
             name: 'Columns',
             isNumber: true,
@@ -192,7 +192,7 @@ function nothing() {
     why
       ? h('p', why)
       : [
-          h('p', 'If you have an SQLite file, restore it here. Or create a table with SQL.'),
+          h('p', 'Restore an existing SQLite file, or create a table with SQL.'),
           h(
             'div.actions',
             h('a.button.primary', { href: to('backups') }, 'Restore an SQLite file'),

@@ -45,12 +45,12 @@ export default function settingsPage(page) {
       h(
         'div.columns',
         panel(
-          'This browser',
+          'Browser preferences',
           h(
             'fieldset.choice',
             h('legend', 'Theme'),
             [
-              ['system', 'As the system'],
+              ['system', 'System default'],
               ['light', 'Light'],
               ['dark', 'Dark'],
             ].map(([value, name]) =>
@@ -67,43 +67,43 @@ export default function settingsPage(page) {
               ),
             ),
           ),
-          check('utc', 'Times in UTC', `Now it's ${moment(Date.now())}.`),
-          check('keys', 'Keys of a single letter', 'Such as g o for the overview. ? lists them all.'),
+          check('utc', 'Show times in UTC', `Current time: ${moment(Date.now())}`),
+          check('keys', 'Single-key shortcuts', 'For example, g then o opens Overview. Press ? to list all shortcuts.'),
           check(
             'isReadOnly',
-            'Read-only',
-            'Hides everything that changes data or the cluster, here in this browser.',
+            'Read-only mode',
+            'Hides all actions that modify data or the cluster. Applies to this browser only.',
           ),
         ),
         h(
           'div.stack',
           panel(
-            'Login',
+            'Authentication',
             live.login?.required
               ? [
                   h(
                     'p',
-                    'You are ',
-                    h('strong', live.login.name ?? 'logged in'),
-                    '. You may: ',
-                    live.login.permissions.join(', ') || 'nothing',
+                    'Logged in as ',
+                    h('strong', live.login.name ?? 'an authenticated user'),
+                    '. Permissions: ',
+                    live.login.permissions.join(', ') || 'none',
                     '.',
                   ),
-                  live.login.expires && h('p.quiet', 'This login ends ', when(live.login.expires), '.'),
+                  live.login.expires && h('p.quiet', 'Your session expires ', when(live.login.expires), '.'),
                   h('div.actions', h('button', { type: 'button', onclick: logOut }, 'Log out')),
                 ]
               : [
-                  h('p', 'This cluster asks nobody to log in. Whoever reaches it may do everything.'),
-                  h('p.quiet', h('code', 'graft help security'), ' says how to change that.'),
+                  h('p', 'Authentication is off. Anyone who can reach this cluster has full access.'),
+                  h('p.quiet', 'To enable authentication, see ', h('code', 'graft help security'), '.'),
                 ],
           ),
           panel(
             'About',
             h(
               'dl.facts',
-              h('dt', 'Graft'),
+              h('dt', 'Version'),
               h('dd', live.login?.version ?? '–'),
-              h('dt', 'Cluster'),
+              h('dt', 'Cluster ID'),
               h('dd.mono', live.cluster?.cluster ?? live.login?.cluster ?? '–'),
               h('dt', 'Served by'),
               h('dd', servingNode()?.name ?? location.host, ' ', h('span.mono.quiet', servingNode()?.address)),

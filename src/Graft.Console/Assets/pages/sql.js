@@ -1,5 +1,5 @@
 // @ts-check
-// The SQL page: an editor with results below it. Reads run immediately; writes require confirmation.
+// The SQL page: an editor with the results below. Reads run immediately; writes require confirmation.
 
 import '../sql/style.js';
 import { focusHeading } from '../core/a11y.js';
@@ -71,7 +71,7 @@ class Desk {
     this.tables = page.load(signal => fetchTables(signal));
     page.onLeave(() => this.running?.abort());
     page.onLeave(
-      // Pressing it twice must not confirm a write; only plain Enter does.
+      // Pressing Ctrl+Enter twice must not confirm a write; only plain Enter does.
       onKey('Ctrl+Enter', 'Run SQL', () => this.isAsked || document.querySelector('dialog[open]') || this.run()),
     );
     page.every(1000, () => this.running && page.update());
@@ -142,8 +142,8 @@ class Desk {
           !isCancelled(error) && !running.signal.aborted
             ? sentence(error)
             : isWrite
-              ? 'Cancelled. The write may have taken effect all the same.'
-              : 'Cancelled.',
+              ? 'Canceled. The outcome is unknown: the write may still have been applied.'
+              : 'Canceled.',
         more: '',
         place: null,
         canReadHere:
@@ -191,7 +191,7 @@ class Desk {
     if (failed >= 0) {
       await this.#fail(statements[Math.min(failed, statements.length - 1)], results[failed].error ?? '', signal);
       const isWhole = statements.length > 1 && !ownTransaction;
-      Object.assign(this.failure ?? {}, { more: isWhole ? 'None of the statements has taken effect.' : '' });
+      Object.assign(this.failure ?? {}, { more: isWhole ? 'None of the statements were applied.' : '' });
       return;
     }
 
@@ -283,7 +283,7 @@ class Desk {
     const why = whyNotRun(writes);
     const dangers = writes.map(dangerOf).filter(each => each !== null);
     const isPart = this.editor.selection !== null;
-    const name = `Run${writes.length > 0 ? ' write' : ''}${isPart ? ' of the selection' : ''}`;
+    const name = `Run${isPart ? ' selected' : ''}${writes.length > 0 ? ' write' : ''}`;
     return [
       writes.length > 0 &&
         h(
@@ -293,10 +293,10 @@ class Desk {
             ? notice('warning', h('p', why))
             : h(
                 'p',
-                this.isAsked ? h('strong', 'Press Enter to change the data. ') : null,
+                this.isAsked ? h('strong', 'Press Enter to confirm. ') : null,
                 dangers.length > 0
                   ? dangers.map(danger => h('span.warning-text', `${danger} `))
-                  : `${plural(writes.length, 'statement changes', 'statements change')} data, on every node.`,
+                  : `${plural(writes.length, 'statement')} will modify data on every node.`,
               ),
         ),
       h(
@@ -329,7 +329,7 @@ class Desk {
             disabled: statements.length === 0 || this.running !== null,
             onclick: () => this.showPlans(),
           },
-          'Show plan',
+          'Explain',
         ),
         writes.length > 0 && !why
           ? h(
@@ -342,11 +342,11 @@ class Desk {
                   this.page.update();
                 },
               }),
-              "Don't ask again before writes",
+              "Don't ask to confirm writes",
             )
           : h(
               'label.level',
-              h('span', 'Read'),
+              h('span', 'Consistency'),
               h(
                 'select',
                 {
@@ -385,7 +385,7 @@ class Desk {
           h(
             'button.small',
             { type: 'button', onclick: () => this.editor.select(place) },
-            `Go to ${this.editor.text.slice(place.start, place.end).slice(0, 40)} in line ${line}`,
+            `Go to ${this.editor.text.slice(place.start, place.end).slice(0, 40)} on line ${line}`,
           ),
         failure.canReadHere &&
           h(
@@ -397,7 +397,7 @@ class Desk {
                 this.run();
               },
             },
-            'Read what this node has',
+            'Retry as a stale read',
           ),
       )
     );
@@ -411,7 +411,7 @@ class Desk {
       tables.length > 0 &&
       h(
         'div.desk-start',
-        h('span.quiet', 'For example:'),
+        h('span.quiet', 'Examples:'),
         tables.slice(0, 3).map(table => {
           const text = `SELECT * FROM ${quoteName(table.name)}`;
           return h(

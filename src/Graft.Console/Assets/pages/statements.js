@@ -1,5 +1,5 @@
 // @ts-check
-// The slow statements page: the cost of each SQL statement on this node, and its query plan.
+// The slow statements page: the execution time and query plan of each SQL statement on this node.
 
 import '../sql/style.js';
 import { del, get, sentence } from '../core/api.js';
@@ -20,10 +20,10 @@ import { firstLine, planList } from '../sql/result.js';
  */
 
 const orders = {
-  total: 'Most time in all',
-  p99: 'Slowest',
-  count: 'Most often',
-  last: 'Newest',
+  total: 'Total time',
+  p99: 'Latency (p99)',
+  count: 'Execution count',
+  last: 'Last run',
 };
 
 /** @type {import('../core/page.js').Create} */
@@ -48,10 +48,10 @@ export default function statements(page) {
             plans.set(
               sql,
               error
-                ? h('p.quiet', `There is no plan: ${error}.`)
+                ? h('p.quiet', `Query plan unavailable: ${error}.`)
                 : plan?.length
                   ? planList(planTree(plan))
-                  : h('p.quiet', 'SQLite needs no plan for this statement.'),
+                  : h('p.quiet', 'This statement has no query plan.'),
             ),
           error => plans.set(sql, h('p.quiet', sentence(error))),
         )
@@ -63,9 +63,9 @@ export default function statements(page) {
 
   const reset = () =>
     ask({
-      title: 'Forget all measurements of this node?',
-      body: () => h('p', 'The list begins anew. No data is changed.'),
-      action: 'Forget them',
+      title: 'Reset statement statistics on this node?',
+      body: () => h('p', "This clears the collected statistics. Your data isn't affected."),
+      action: 'Reset statistics',
       act: async signal => {
         await del('/api/v1/statements', { signal });
         loaded.reload();
@@ -85,22 +85,21 @@ export default function statements(page) {
       return [
         heading(
           'Slow statements',
-          loaded.data && mayChange('admin') && h('button', { type: 'button', onclick: reset }, 'Clear the list'),
+          loaded.data && mayChange('admin') && h('button', { type: 'button', onclick: reset }, 'Reset statistics'),
         ),
         loaded.data &&
           h(
             'p.quiet',
-            'What this node has run since ',
+            'Statements run on this node, with values replaced by ? placeholders. Collection started ',
             when(loaded.data.since),
-            ', with ? in the place of values. ',
-            'Other nodes have lists of their own.',
+            '. Each node keeps its own statistics.',
           ),
         h(
           'div.filters',
           h('input', {
             type: 'search',
             placeholder: 'Search',
-            'aria-label': 'Search the statements',
+            'aria-label': 'Search statements',
             value: search,
             oninput: (/** @type {any} */ event) => {
               search = event.target.value;
@@ -110,7 +109,7 @@ export default function statements(page) {
           h(
             'select',
             {
-              'aria-label': 'Order',
+              'aria-label': 'Sort by',
               onchange: (/** @type {any} */ event) => {
                 order = event.target.value;
                 loaded.reload();
@@ -134,12 +133,12 @@ export default function statements(page) {
               )
             : notice(
                 'info',
-                h('p', search ? 'No statement has these words.' : "This node hasn't run any statement yet."),
+                h('p', search ? 'No statements match your search.' : 'No statements recorded on this node yet.'),
               )),
         loaded.data?.forgotten > 0 &&
           h(
             'p.quiet.small-text',
-            `${plural(loaded.data.forgotten, 'rare statement was', 'rare statements were')} left out.`,
+            `${plural(loaded.data.forgotten, 'statement was', 'statements were')} dropped because the list was full.`,
           ),
       ];
     },
@@ -156,11 +155,11 @@ export default function statements(page) {
 function costView(cost, most, isOpen, open, plans) {
   const rows = Math.round(cost.rows / Math.max(1, cost.count));
   const facts = [
-    ['in all', latency(cost.total)],
-    [cost.count === 1 ? 'time' : 'times', count(cost.count)],
+    ['total time', latency(cost.total)],
+    [cost.count === 1 ? 'execution' : 'executions', count(cost.count)],
     ['median', latency(cost.median)],
     ['p99', latency(cost.p99)],
-    [rows === 1 ? 'row each' : 'rows each', count(rows)],
+    [rows === 1 ? 'row on average' : 'rows on average', count(rows)],
   ];
   return h(
     'li',
@@ -181,9 +180,9 @@ function costView(cost, most, isOpen, open, plans) {
       h(
         'div.cost-more',
         own(cost.sql, () => ({ element: coloured(cost.sql) })),
-        h('p.quiet.small-text', `Longest ${latency(cost.longest)}, last run `, when(cost.last), '.'),
+        h('p.quiet.small-text', `Max latency ${latency(cost.longest)}, last run `, when(cost.last), '.'),
         plans.get(cost.sql),
-        h('div.actions', h('a.button.small', { href: to('sql', { q: cost.sql }) }, 'Open in SQL')),
+        h('div.actions', h('a.button.small', { href: to('sql', { q: cost.sql }) }, 'Open in SQL editor')),
       ),
   );
 }

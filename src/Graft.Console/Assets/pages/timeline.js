@@ -13,23 +13,23 @@ import { lanes, reigns } from '../parts/lanes.js';
 
 /** The symbol and label of each known event kind. @type {Record<string, [string, string]>} */
 const kinds = {
-  leader: ['★', 'Leader'],
+  leader: ['★', 'Leader elected'],
   lost: ['✕', 'Leader lost'],
   election: ['?', 'Election'],
   stepdown: ['↓', 'Stepped down'],
-  transfer: ['→', 'Transfer'],
-  members: ['+', 'Members'],
+  transfer: ['→', 'Leadership transfer'],
+  members: ['+', 'Membership change'],
   snapshot: ['▣', 'Snapshot'],
-  trouble: ['!', 'Trouble'],
-  link: ['~', 'Connections'],
-  started: ['▸', 'Started'],
-  stopped: ['■', 'Stopped'],
+  trouble: ['!', 'Problem'],
+  link: ['~', 'Connection'],
+  started: ['▸', 'Node started'],
+  stopped: ['■', 'Node stopped'],
 };
 const ranges = {
   '1h': ['Last hour', 3600],
   '24h': ['Last 24 hours', 86400],
   '7d': ['Last 7 days', 604800],
-  all: ['All', Infinity],
+  all: ['All time', Infinity],
 };
 const eventsMax = 5000;
 
@@ -101,7 +101,7 @@ export default function timeline(page) {
           h(
             'select',
             {
-              'aria-label': 'How far back',
+              'aria-label': 'Time range',
               value: range,
               onchange: (/** @type {any} */ event) => set({ range: event.target.value }),
             },
@@ -111,8 +111,8 @@ export default function timeline(page) {
         pending(loaded),
         loaded.data &&
           panel(
-            'Who led',
-            led.length > 0 ? lanes(led, voters) : h('p.quiet', 'Nobody led in this time.'),
+            'Leadership',
+            led.length > 0 ? lanes(led, voters) : h('p.quiet', 'No leader recorded in this time range.'),
             summary(led),
           ),
         loaded.data &&
@@ -121,7 +121,7 @@ export default function timeline(page) {
             { 'aria-label': 'Events' },
             h(
               'div.panel-head',
-              h('h2', `What ${nodeName(servingNode())} has seen`),
+              h('h2', `Events recorded by ${nodeName(servingNode())}`),
               h(
                 'form.filter-bar',
                 { role: 'search', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
@@ -135,7 +135,7 @@ export default function timeline(page) {
                 h(
                   'select',
                   {
-                    'aria-label': 'Kind of event',
+                    'aria-label': 'Event type',
                     value: kind,
                     onchange: (/** @type {any} */ event) => set({ kind: event.target.value }),
                   },
@@ -144,13 +144,13 @@ export default function timeline(page) {
                 ),
               ),
             ),
-            shown.length > 0 ? h('ol.events', byDay(shown)) : h('p.quiet', 'Nothing fits.'),
+            shown.length > 0 ? h('ol.events', byDay(shown)) : h('p.quiet', 'No matching events.'),
             failure && notice('error', failure),
             !isAtEnd &&
               events.length > 0 &&
               events.length < eventsMax &&
               events[0].id > 1 &&
-              h('div', h('button.small', { type: 'button', onclick: loadOlder }, 'Older events')),
+              h('div', h('button.small', { type: 'button', onclick: loadOlder }, 'Load older events')),
           ),
       ];
     },
@@ -179,12 +179,12 @@ function happening({ id, time, kind, term = 0, text }) {
   );
 }
 
-/** @param {string} text A node log line, such as `n1: the members are n1:voter, n2:joining, by the …` */
+/** @param {string} text A node log line, such as `n1: the members of g1 are now n1:voter, n2:joining (…).` */
 function membersIn(text) {
   return text
     .replace(/^\S+: the members/, 'The members')
     .replace(/:(voter|learner|joining|leaving|witness)\b/g, (_, role) => (role === 'voter' ? '' : ` (${role})`))
-    .replace(/, by the configuration at index \d+/, '');
+    .replace(/ \(membership change at index \d+\)|, by the configuration at index \d+/, ''); // Current and old wording.
 }
 
 /** @param {import('../parts/lanes.js').Reign[]} led The periods whose leaderless time to summarize. */
@@ -195,7 +195,7 @@ function summary(led) {
   return h(
     'p.quiet',
     without.length === 0
-      ? 'There was always a leader.'
-      : `Without a leader: ${span(seconds)} in all, ${span(Math.max(...times))} at most at once.`,
+      ? 'No periods without a leader were recorded while this node was running.'
+      : `Time without a leader: ${span(seconds)} in total, longest period ${span(Math.max(...times))}.`,
   );
 }

@@ -17,11 +17,10 @@ import { fetchTables } from '../sql/data.js';
 
 const general = {
   read: 'Read all tables',
-  write: 'Change all tables',
-  admin: 'Everything, also members and users',
+  write: 'Write to all tables',
+  admin: 'Full access, including members and users',
 };
-
-const lifetimes = { '24h': '1 day', '720h': '30 days', '8760h': '1 year', never: "Until it's deleted" };
+const lifetimes = { '24h': '1 day', '720h': '30 days', '8760h': '1 year', never: 'No expiration' };
 
 /** @type {import('../core/page.js').Create} */
 export default function users(page) {
@@ -51,7 +50,7 @@ export default function users(page) {
             h('button.primary', { type: 'button', onclick: () => after(editUser(null, data.users)) }, 'Add a user'),
         ),
         !mayChange &&
-          notice('info', h('p', "This page is read-only. You see the users, and can't change them here.")),
+          notice('info', h('p', "The console is in read-only mode. You can view users, but can't change them.")),
         pending(loaded),
         data && [
           panel('Users', userTable(data.users, mayChange, after)),
@@ -65,7 +64,7 @@ export default function users(page) {
                 data.users.length > 0 &&
                 h('button.small', { type: 'button', onclick: () => after(addToken(data.users)) }, 'Add a token'),
             ),
-            h('p.quiet', 'A program logs in with a token in the place of a name and a password.'),
+            h('p.quiet', 'Applications can authenticate with a token instead of a username and password.'),
             tokenTable(data.tokens, mayChange, after),
           ),
         ],
@@ -77,8 +76,11 @@ export default function users(page) {
 const withoutLogins = () =>
   notice(
     'info',
-    h('p', h('strong', 'This cluster has no logins.')),
-    h('p', 'Everybody who reaches a node may do everything. To have users, start all nodes with the same secret:'),
+    h('p', h('strong', 'Authentication is off.')),
+    h(
+      'p',
+      'Anyone who can reach this cluster has full access. To add users, start every node with the same cluster secret:',
+    ),
     command('graft start HOST:PORT -c MEMBER --secret-file FILE'),
   );
 
@@ -88,16 +90,16 @@ const userTable = (users, mayChange, after) =>
     label: 'Users',
     rows: users,
     key: user => user.name,
-    empty: "There are no users yet. The cluster's secret is the only login.",
+    empty: 'No users yet. The cluster secret is the only credential.',
     columns: [
       { name: 'Name', cell: user => [user.name, user.name === live.login?.name && h('span.tag.beside', 'you')] },
       {
-        name: 'May',
+        name: 'Permissions',
         isWide: true,
-        cell: user => (user.permissions.length > 0 ? user.permissions.map(describe).join(', ') : 'do nothing'),
+        cell: user => (user.permissions.length > 0 ? user.permissions.map(describe).join(', ') : 'none'),
       },
       {
-        name: 'Login',
+        name: 'Credentials',
         cell: user =>
           [user.has_password && 'password', user.tokens > 0 && plural(user.tokens, 'token')]
             .filter(Boolean)
@@ -135,12 +137,12 @@ const userTable = (users, mayChange, after) =>
 function describe(permission) {
   const [what, name] = permission.split(/:(.*)/s);
   return name
-    ? `${what === 'read' ? 'read' : 'change'} ${name}`
+    ? `${what === 'read' ? 'read' : 'write to'} ${name}`
     : permission === 'admin'
-      ? 'do everything'
+      ? 'full access'
       : permission === 'read'
         ? 'read all tables'
-        : 'change all tables';
+        : 'write to all tables';
 }
 
 /** @param {Token[]} tokens @param {boolean} mayChange @param {(asked: Promise<boolean>) => void} after */
@@ -149,11 +151,11 @@ const tokenTable = (tokens, mayChange, after) =>
     label: 'Tokens',
     rows: tokens,
     key: token => token.id,
-    empty: 'There are no tokens.',
+    empty: 'No tokens yet.',
     columns: [
-      { name: 'For', isWide: true, cell: token => token.note || h('span.quiet', 'no note') },
+      { name: 'Description', isWide: true, cell: token => token.note || h('span.quiet', 'no description') },
       { name: 'User', cell: token => token.user },
-      { name: 'Ends', cell: token => (token.expires ? moment(token.expires) : 'never') },
+      { name: 'Expires', cell: token => (token.expires ? moment(token.expires) : 'never') },
       ...(mayChange
         ? [
             {
@@ -169,12 +171,12 @@ const tokenTable = (tokens, mayChange, after) =>
                         ask({
                           title: `Delete the token ${token.note || token.id}?`,
                           body: () =>
-                            h('p', `Programs that log in with it as ${token.user} are refused from then on.`),
-                          action: 'Delete this token',
+                            h('p', `Applications will no longer be able to use it to authenticate as ${token.user}.`),
+                          action: 'Delete token',
                           isDangerous: true,
                           act: async signal => {
                             await del('/api/v1/tokens', { query: { id: token.id }, signal });
-                            tell('Deleted the token');
+                            tell('Token deleted');
                           },
                         }),
                       ),
@@ -198,7 +200,7 @@ function editUser(user, others) {
   const isTaken = () => !user && others.some(other => other.name === form.name);
   return ask({
     title: user ? `Edit ${user.name}` : 'Add a user',
-    action: user ? `Change ${user.name}` : 'Add this user',
+    action: user ? 'Save changes' : 'Add user',
     isWide: true,
     isReady: () =>
       form.name !== '' &&
@@ -237,7 +239,7 @@ function editUser(user, others) {
         !user &&
           h(
             'label.field',
-            h('span', 'Name'),
+            h('span', 'Username'),
             h('input', {
               name: 'name',
               autocomplete: 'off',
@@ -247,7 +249,7 @@ function editUser(user, others) {
                 update();
               },
             }),
-            isTaken() && h('span.error-text', 'There is such a user already.'),
+            isTaken() && h('span.error-text', 'A user with this name already exists.'),
           ),
         h(
           'label.field',
@@ -262,11 +264,14 @@ function editUser(user, others) {
               update();
             },
           }),
-          h('span.quiet.small-text', `At least 8 characters.${user ? ' Leave it empty to keep the old one.' : ''}`),
+          h(
+            'span.quiet.small-text',
+            `Must be at least 8 characters.${user ? ' Leave blank to keep the current password.' : ''}`,
+          ),
         ),
         h(
           'fieldset.permissions',
-          h('legend', 'May'),
+          h('legend', 'Permissions'),
           Object.entries(general).map(([permission, title]) =>
             box(permission, title, isAdmin && permission !== 'admin'),
           ),
@@ -274,7 +279,7 @@ function editUser(user, others) {
             !isAdmin &&
             h(
               'details',
-              h('summary', 'Single tables'),
+              h('summary', 'Per-table permissions'),
               h(
                 'div.table-rights',
                 tables.map(name =>
@@ -283,7 +288,7 @@ function editUser(user, others) {
                     { key: name },
                     h('span', name),
                     box(`read:${name}`, 'read', form.permissions.has('read')),
-                    box(`write:${name}`, 'change', form.permissions.has('write')),
+                    box(`write:${name}`, 'write', form.permissions.has('write')),
                   ),
                 ),
               ),
@@ -292,7 +297,7 @@ function editUser(user, others) {
         form.permissions.has('write') &&
           !form.permissions.has('read') &&
           !isAdmin &&
-          h('p.quiet.small-text', "Without the right to read, only statements work that don't look at rows."),
+          h('p.quiet.small-text', "Without read permission, the user can run only statements that don't read rows."),
       ];
     },
     act: async signal => {
@@ -305,7 +310,7 @@ function editUser(user, others) {
         },
         { signal },
       );
-      tell(user ? `Changed ${form.name}` : `Added ${form.name}`);
+      tell(user ? `Updated ${form.name}` : `Added ${form.name}`);
     },
   });
 }
@@ -317,9 +322,9 @@ const removeUser = user =>
     body: () =>
       h(
         'p',
-        `${user.name} can't log in any more.`,
-        user.tokens > 0 && ` ${plural(user.tokens, 'token stops', 'tokens stop')} working.`,
-        user.name === live.login?.name && h('strong', ' That is you.'),
+        `${user.name} will no longer be able to log in.`,
+        user.tokens > 0 && ` ${plural(user.tokens, 'token')} will stop working.`,
+        user.name === live.login?.name && h('strong', ' This is your own account.'),
       ),
     action: `Delete ${user.name}`,
     isDangerous: true,
@@ -350,11 +355,11 @@ async function addToken(users) {
     );
   const isDone = await ask({
     title: 'Add a token',
-    action: 'Add this token',
+    action: 'Add token',
     body: () => [
       h(
         'label.field',
-        h('span', "What it's for"),
+        h('span', 'Description'),
         h('input', {
           name: 'note',
           placeholder: 'web server',
@@ -365,10 +370,10 @@ async function addToken(users) {
       ),
       list(
         'user',
-        'Logs in as',
+        'User',
         users.map(user => [user.name, user.name]),
       ),
-      list('lifetime', 'Works for', Object.entries(lifetimes)),
+      list('lifetime', 'Expiration', Object.entries(lifetimes)),
     ],
     act: async signal => {
       made = (await post('/api/v1/tokens', form, { signal })).token;
@@ -378,11 +383,11 @@ async function addToken(users) {
     await ask({
       title: 'Copy the token now',
       body: () => [
-        h('p', "It's shown this once. A program sends it as its login:"),
+        h('p', "This token won't be shown again. Applications send it in the Authorization header:"),
         command(made),
         h('code.quiet', 'Authorization: Bearer TOKEN'),
       ],
-      action: 'I have copied it',
+      action: 'Done',
     });
   }
 

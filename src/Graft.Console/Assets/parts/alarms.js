@@ -1,5 +1,5 @@
 // @ts-check
-// Alarms that need an operator's attention: the problem, its start, why it matters, and the command to run next.
+// Alerts that need an operator's attention: the problem, the start time, the impact, and the command to run next.
 
 import { command, notice, when } from '../core/blocks.js';
 import { h } from '../core/dom.js';
@@ -12,7 +12,7 @@ export function alarmList(alarms) {
     alarms.length > 0 &&
     h(
       'section.alarms',
-      { 'aria-label': 'Alarms' },
+      { 'aria-label': 'Alerts' },
       alarms.map(alarm =>
         h(
           'div',
@@ -22,7 +22,7 @@ export function alarmList(alarms) {
             h('p', h('strong', begin(alarm.what)), alarm.since && h('span.quiet', ' · ', when(alarm.since))),
             alarm.why && h('p', begin(alarm.why), !/[.!?]$/.test(alarm.why) && '.'),
             alarm.command && command(alarm.command),
-            alarm.page && alarm.page !== '#/' && h('a', { href: alarm.page }, 'Look at it'),
+            alarm.page && alarm.page !== '#/' && h('a', { href: alarm.page }, 'View details'),
           ),
         ),
       ),
@@ -30,14 +30,14 @@ export function alarmList(alarms) {
   );
 }
 
-/** @param {string} text Capitalized, unless it starts with a node name. */
+/** @param {string} text The text to capitalize, unless the first word is a node name. */
 function begin(text) {
   const isName = live.cluster?.nodes.some(node => text.startsWith(nodeName(node)));
   return isName ? text : text[0].toUpperCase() + text.slice(1);
 }
 
 /**
- * Returns the alarms that the health summary at the top of the overview doesn't already cover.
+ * Returns the alerts that the health summary at the top of the overview doesn't already cover.
  * @param {import('../core/live.js').Alarm[]} alarms
  */
 export function furtherAlarms(alarms) {

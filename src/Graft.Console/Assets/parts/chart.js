@@ -115,11 +115,11 @@ export function chart(series, { until, interval, cursor, onCursor }) {
       {
         role: 'slider',
         tabindex: 0,
-        'aria-label': `${title}, by time`,
+        'aria-label': `${title} over time`,
         'aria-valuemin': -Math.max(0, length),
         'aria-valuemax': 0,
         'aria-valuenow': -(cursor ?? 0),
-        'aria-valuetext': `${withUnit(shown, unit)}, ${time}. At most ${withUnit(most, unit)}.`,
+        'aria-valuetext': `${withUnit(shown, unit)}, ${time}. Maximum ${withUnit(most, unit)}.`,
         onpointermove: (/** @type {PointerEvent} */ event) => {
           const room = /** @type {Element} */ (event.currentTarget).getBoundingClientRect();
           point((event.clientX - room.left) / room.width);

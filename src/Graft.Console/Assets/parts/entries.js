@@ -11,11 +11,11 @@
 
 /** @type {Record<string, string>} Descriptions of the entry kinds that have no text. */
 export const meanings = {
-  NoOp: 'A leader begins its term',
-  Membership: 'The members change',
-  Announce: 'A node says where it is, and what it can do',
-  OpenSession: 'A client opens a session',
-  CloseSession: 'A client closes its session',
+  NoOp: 'New leader term (no-op)',
+  Membership: 'Membership change',
+  Announce: 'Node announcement (address and capabilities)',
+  OpenSession: 'Client session opened',
+  CloseSession: 'Client session closed',
 };
 
 /**
@@ -52,7 +52,7 @@ export function matches(entry, { kind, text, showsOwn }) {
  * @param {number} time In milliseconds.
  * @param {number} last The newest entry.
  * @param {(index: number) => Promise<Entry | undefined>} read Undefined for an entry that the node no longer has.
- * @returns {Promise<number>} Its index, or the newest entry's if all are older.
+ * @returns {Promise<number>} The entry's index, or `last` if all entries are older.
  */
 export async function firstSince(time, last, read) {
   let low = 1;

@@ -1,5 +1,5 @@
 // @ts-check
-// Identifies a file chosen for restore before it is uploaded. Most unsuitable files are recognized by their header.
+// Identifies a file chosen for restore before the upload. Most unsuitable files are recognized by their header.
 
 import { size } from '../core/format.js';
 
@@ -12,8 +12,8 @@ const headBytes = 4096;
 /** A small file can decompress to more than a browser can hold. This is also a node's default limit. */
 const unpackedBytesMax = 8 * 2 ** 30;
 
-const unpackIt = 'Unpack it, and choose the file in it.';
-const noRows = 'It has no rows that could be restored.';
+const unpackIt = 'Extract it first, then choose the extracted file.';
+const noRows = 'Choose an SQLite database or an SQL dump.';
 /** The signatures of unsupported file types, each with a description and advice. */
 const others = [
   ['PK\x03\x04', 'a ZIP archive', unpackIt],
@@ -57,21 +57,23 @@ export async function examine(file, name) {
 
   // https://sqlite.org/fileformat2.html#walformat and #the_rollback_journal
   if (/^\x37\x7f\x06[\x82\x83]/.test(begin) || begin.startsWith('\xd9\xd5\x05\xf9\x20\xa1\x63\xd7')) {
-    return refuse(`${name} is the journal of a database. Choose the database: its name has no -wal or -journal.`);
+    return refuse(
+      `${name} is a WAL or journal file. Choose the database file, which has no -wal or -journal suffix.`,
+    );
   }
 
   const text = textOf(head);
   if (text === null) {
     return refuse(
-      `${name} is neither an SQLite database nor SQL. An encrypted database looks like this, too: ` +
-        'save it without its password first.',
+      `${name} is not an SQLite database or an SQL dump. ` +
+        'If it is an encrypted database, decrypt it first.',
     );
   }
 
   return isSql(text)
     ? { kind: 'sql', body: file, note: '' }
     : refuse(
-        `${name} is neither an SQLite database nor SQL. Rows of CSV or JSON go into a table of their own with this:`,
+        `${name} is not an SQLite database or an SQL dump. To import CSV or JSON rows into a table, run:`,
         `graft import ${/^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`}`,
       );
 }
@@ -87,21 +89,21 @@ function refuse(why, command = '') {
  */
 function database(file, name, head) {
   if (head.byteLength < 100) {
-    return refuse(`${name} is cut off: not even its header is whole. Copy it again.`);
+    return refuse(`${name} is truncated: the header is incomplete. Copy the file again.`);
   }
 
   const pageSize = head.getUint16(16) === 1 ? 65536 : head.getUint16(16);
   const bytes = pageSize * head.getUint32(28);
   const isCounted = bytes > 0 && head.getUint32(24) === head.getUint32(92);
   return isCounted && file.size < bytes
-    ? refuse(`${name} is cut off: it has ${size(file.size)} of ${size(bytes)}. Copy it again.`)
+    ? refuse(`${name} is truncated: expected ${size(bytes)}, but found ${size(file.size)}. Copy the file again.`)
     : {
         kind: 'database',
         body: file,
         note:
           head.getUint8(18) === 2
-            ? `If there is a file ${name}-wal beside it, the newest writes are in there and not in this file. ` +
-              'Close the program that uses the database first: then they are in here.'
+            ? `This database uses WAL mode. If ${name}-wal exists, it may contain recent writes that this file ` +
+              'lacks. Close the application that uses the database first, so that those writes are checkpointed.'
             : '',
       };
 }
@@ -125,8 +127,8 @@ export async function unpack(file, name, bytesMax = unpackedBytesMax) {
   } catch {
     return refuse(
       bytes > bytesMax
-        ? `${name} comes to more than ${size(bytesMax)}. If that is right, unpack it and use graft restore.`
-        : `${name} can't be unpacked: it is cut off or damaged. Copy it again.`,
+        ? `${name} decompresses to more than ${size(bytesMax)}. If that is expected, extract it and use graft restore.`
+        : `${name} can't be decompressed because it is truncated or corrupt. Copy the file again.`,
     );
   }
 }
@@ -143,7 +145,7 @@ function textOf(head) {
   return strange > 0 ? null : new TextDecoder().decode(head);
 }
 
-/** @param {string} text Checked for starting like SQL, ignoring leading comments. */
+/** @param {string} text The text to check for a leading SQL keyword, ignoring comments. */
 function isSql(text) {
   const rest = text.replace(/^(\s+|;|\ufeff|--.*(\n|$)|\/\*[^]*?(\*\/|$))+/, '');
   return rest === '' || new RegExp(`^((${verbs})\\b(?!,)|(${words})\\b(?![,;\\t]))`, 'i').test(rest);

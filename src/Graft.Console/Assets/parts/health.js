@@ -41,15 +41,15 @@ function sentenceOf({ quorum: { voters, needed, reachable }, explanation }, word
     case 'Halted':
       return explanation;
     case 'No quorum':
-      return `${reachable} of ${voters} voters can be reached, and ${needed} are needed. Nothing can be written.`;
+      return `${reachable} of ${voters} voters reachable, but a quorum requires ${needed}. Writes are unavailable.`;
     case 'No leader':
-      return 'The voters choose a leader. Writes wait for it.';
+      return 'A leader election is in progress. Writes wait until a leader is elected.';
     default:
       return voters === 1
-        ? 'There is one voter. If it fails, nothing can be written until it is back.'
+        ? 'The cluster has one voter. If it fails, writes are unavailable until it recovers.'
         : canLose === 0
-          ? `${up} If one more fails, nothing can be written.`
-          : `${up} The cluster goes on if ${canLose === 1 ? 'one of them fails' : `${canLose} of them fail`}.`;
+          ? `${up} If a voter fails now, the cluster loses quorum and writes become unavailable.`
+          : `${up} The cluster tolerates ${canLose === 1 ? '1 voter failure' : `${canLose} voter failures`}.`;
   }
 }
 
@@ -67,9 +67,9 @@ export function stateOf(node) {
   return !node.reachable
     ? 'down'
     : phase === 'snapshot'
-      ? `receiving a snapshot${total > 0 ? `, ${Math.floor((100 * sent) / total)} %` : ''}`
+      ? `receiving snapshot${total > 0 ? ` (${Math.floor((100 * sent) / total)}%)` : ''}`
       : phase === 'suspect' || phase === 'unfit'
-        ? 'in trouble'
+        ? 'needs replacement'
         : phase === 'tooslow'
           ? 'too slow to catch up'
           : lag !== undefined && lag > 100
@@ -85,6 +85,6 @@ export function heardOf(node) {
     : node.reachable
       ? 'now'
       : seconds === null
-        ? 'not lately'
+        ? 'unknown'
         : `${span(seconds)} ago`;
 }

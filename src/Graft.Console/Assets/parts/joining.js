@@ -1,5 +1,5 @@
 // @ts-check
-// The "Add a node" dialog: the command to run on the new machine, and the node's progress as it joins.
+// The "Add a node" dialog: the command to run on the new machine, and the progress of the join.
 
 import { command, notice } from '../core/blocks.js';
 import { ask } from '../core/dialog.js';
@@ -9,7 +9,7 @@ import { live, servingNode } from '../core/live.js';
 
 /** @typedef {import('../core/live.js').Member} Member */
 
-/** Estimates how long a node needs to catch up, from its recent rate of progress. */
+/** Estimates how long a node needs to catch up, from the recent rate of progress. */
 export class Pace {
   /** @type {{ at: number, left: number }[]} */
   #seen = [];
@@ -26,16 +26,16 @@ export class Pace {
 /** @param {Member} node A new member, whose progress is returned as a sentence and a fraction from 0 to 1. */
 export function progressOf({ phase, role, lag = 0, reachable, snapshot_bytes: sent = 0, snapshot_total: total = 0 }) {
   if (!reachable) {
-    return { text: "It doesn't answer yet.", part: 0 };
+    return { text: 'Not responding yet.', part: 0 };
   }
 
   if (phase === 'snapshot' && total > 0) {
-    return { text: `It receives a snapshot: ${size(sent)} of ${size(total)}.`, part: sent / total };
+    return { text: `Receiving snapshot: ${size(sent)} of ${size(total)}.`, part: sent / total };
   }
 
   return lag > 0 && role === 'learner'
-    ? { text: `It catches up: ${count(lag)} entries are left.`, part: 0.9 }
-    : { text: role === 'learner' ? 'It has everything, without a vote.' : 'It has everything, and votes.', part: 1 };
+    ? { text: `Catching up: ${count(lag)} entries behind.`, part: 0.9 }
+    : { text: role === 'learner' ? 'Up to date as a learner (non-voting).' : 'Up to date and voting.', part: 1 };
 }
 
 export function addNode() {
@@ -92,22 +92,22 @@ export function addNode() {
             }),
             h(
               'span',
-              'Without a vote',
-              h('span.quiet', ' It has all data and answers reads, and can be promoted later.'),
+              'Add as a learner',
+              h('span.quiet', " A learner replicates all data and serves reads, but doesn't vote until promoted."),
             ),
           ),
         ),
         h(
           'li',
-          h('p', 'Run this on the new machine:'),
+          h('p', 'Run this command on the new machine:'),
           command(line()),
-          live.login?.required && h('p.quiet', "First copy the cluster's secret file to it."),
+          live.login?.required && h('p.quiet', 'Copy the cluster secret file to the new machine first.'),
         ),
         h(
           'li',
           { 'aria-live': 'polite' },
           joined().length === 0
-            ? h('p.quiet', 'This page waits for it to join.')
+            ? h('p.quiet', 'Waiting for the node to join…')
             : joined().map(node => joining(node, paces)),
         ),
       ),
@@ -133,9 +133,9 @@ function joining(node, paces) {
       h('strong', nodeName(node)),
       ' has joined. ',
       text,
-      seconds !== null && part < 1 && ` About ${span(seconds)} left.`,
+      seconds !== null && part < 1 && ` About ${span(seconds)} remaining.`,
     ),
-    h('progress', { max: 1, value: part, 'aria-label': `How far ${nodeName(node)} is` }),
+    h('progress', { max: 1, value: part, 'aria-label': `Catch-up progress of ${nodeName(node)}` }),
   );
 }
 
@@ -149,8 +149,8 @@ function effect(isLearner) {
     notice(
       'info',
       after > now
-        ? `With ${voters + 1} voters the cluster can lose ${after} instead of ${now}.`
-        : `With ${voters + 1} voters the cluster can lose ${after}, as many as now.`,
+        ? `With ${voters + 1} voters, fault tolerance increases from ${now} to ${after}.`
+        : `With ${voters + 1} voters, fault tolerance stays at ${after}. Add two nodes to improve it.`,
     )
   );
 }

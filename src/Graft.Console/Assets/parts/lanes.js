@@ -42,7 +42,7 @@ export function reigns(events, now) {
       return;
     }
 
-    // An election may be recorded before the loss of the leader that caused it.
+    // The election event may be recorded before the leader loss that triggered the election.
     const before = found.at(-1);
     if (before?.to === open.from && from < open.from) {
       before.to = open.from = Math.max(before.from, from);
@@ -137,8 +137,8 @@ function bar({ leader, term, from, to: end }, place) {
       style: { left: percent(place(from)), width: percent(place(end) - place(from)) },
       title:
         leader === null
-          ? `No leader for ${length}, ${moment(from)}`
-          : `Term ${term}, ${length}, since ${moment(from)}${tag === 'a' ? '. Show the log of that moment' : ''}`,
+          ? `No leader for ${length}, starting ${moment(from)}`
+          : `Term ${term}: ${length}, starting ${moment(from)}${tag === 'a' ? '. Click to view the Raft log' : ''}`,
     },
     leader !== null && h('span', `t${term} · ${length}`),
   );
@@ -149,6 +149,6 @@ function summary(all) {
   const led = all.filter(reign => reign.leader !== null);
   const last = led.at(-1);
   return last
-    ? `${nodeName(member(last.leader))} has led since ${moment(last.from)}. Terms with a leader: ${led.length}.`
-    : 'Nobody has led yet.';
+    ? `${nodeName(member(last.leader))} became leader at ${moment(last.from)}. Terms with a leader: ${led.length}.`
+    : 'No leader recorded yet.';
 }

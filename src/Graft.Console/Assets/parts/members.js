@@ -44,7 +44,7 @@ export function lagOf(node, cluster) {
 /** @param {number | undefined} lag The number of recent entries that the node lacks. @param {boolean} isUp */
 function strip(lag, isUp) {
   if (lag === undefined) {
-    return h('span.quiet', 'not known here');
+    return h('span.quiet', 'unknown');
   }
 
   const part = Math.max(0, (stripEntries - lag) / stripEntries);
@@ -52,7 +52,7 @@ function strip(lag, isUp) {
     'span.strip',
     {
       class: !isUp && 'down',
-      title: `Has ${count(stripEntries - Math.min(lag, stripEntries))} of the last ${stripEntries} entries`,
+      title: `Replicated ${count(stripEntries - Math.min(lag, stripEntries))} of the last ${stripEntries} entries`,
     },
     h('span', { style: { width: `${(100 * part).toFixed(1)}%` } }),
   );
@@ -72,9 +72,9 @@ export function membersTable(cluster, actions) {
       cell: node => h(node.reachable ? 'span' : 'span.error-text', stateOf(node)),
     },
     {
-      name: 'Trails by',
+      name: 'Lag',
       isNumber: true,
-      title: 'Entries of the log that it lacks',
+      title: 'Replication lag, in log entries',
       cell: node => (node.leads ? '–' : count(lagOf(node, cluster))),
     },
     {
@@ -82,7 +82,7 @@ export function membersTable(cluster, actions) {
       isExtra: true,
       cell: node => strip(node.leads ? 0 : lagOf(node, cluster), node.reachable),
     },
-    { name: 'Heard', isNumber: true, cell: node => heardOf(node) },
+    { name: 'Last contact', isNumber: true, cell: node => heardOf(node) },
   ];
   if (actions) {
     columns.push({ name: '', cell: actions });

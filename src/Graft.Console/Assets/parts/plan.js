@@ -19,22 +19,22 @@ import { live, member, servingNode, withNames } from '../core/live.js';
 /** @type {Record<Verb, { title: string, action: string, done: string, text: string }>} */
 const words = {
   promote: {
-    title: 'Give NODE a vote?',
+    title: 'Promote NODE to voter?',
     action: 'Promote NODE',
-    done: 'NODE votes now',
-    text: 'It then counts for the majority, and may lead.',
+    done: 'NODE is now a voter',
+    text: 'The node will count toward the quorum and can become leader.',
   },
   demote: {
-    title: 'Take the vote from NODE?',
+    title: 'Demote NODE to learner?',
     action: 'Demote NODE',
-    done: 'NODE has no vote any more',
-    text: 'It keeps all data and answers reads.',
+    done: 'NODE is now a learner',
+    text: 'The node will stop voting, but will still replicate all data and serve reads.',
   },
   remove: {
     title: 'Remove NODE?',
     action: 'Remove NODE',
-    done: 'NODE is removed',
-    text: 'It leaves the cluster, and its process ends. Its data stays on its disk.',
+    done: 'NODE was removed',
+    text: 'The node will leave the cluster and shut down. Its data stays on disk.',
   },
 };
 
@@ -52,13 +52,13 @@ export function planTable(plan, isRemoval = false) {
   /** @type {[string, number, number][]} */
   const rows = [
     ['Voters', now, after],
-    ['Needed for a majority', Math.floor(now / 2) + 1, Math.floor(after / 2) + 1],
-    ['Can lose', plan.tolerance_now, plan.tolerance_after],
+    ['Quorum', Math.floor(now / 2) + 1, Math.floor(after / 2) + 1],
+    ['Fault tolerance', plan.tolerance_now, plan.tolerance_after],
   ];
   return [
     h(
       'table.consequences',
-      { 'aria-label': 'What changes' },
+      { 'aria-label': 'Effect of this change' },
       h(
         'thead',
         h('tr', h('td'), h('th.number', { scope: 'col' }, 'Now'), h('th.number', { scope: 'col' }, 'After')),
@@ -76,13 +76,13 @@ export function planTable(plan, isRemoval = false) {
         ),
       ),
     ),
-    plan.successor && h('p', `${nodeName(member(plan.successor))} leads then.`),
+    plan.successor && h('p', `${nodeName(member(plan.successor))} will become the leader.`),
     plan.warnings.map(warning => h('div', { key: warning.kind }, notice('warning', withNames(warning.text)))),
     plan.refusal && notice('error', h('p', { role: 'alert' }, withNames(plan.why ?? plan.refusal))),
     isRemoval &&
       plan.tolerance_after < plan.tolerance_now &&
       !plan.refusal &&
-      h('p.quiet', 'To keep the number of failures that you can survive, add another node first.'),
+      h('p.quiet', 'To keep the current fault tolerance, add another node first.'),
   ];
 }
 
@@ -122,10 +122,10 @@ export function changeMember(verb, node) {
           ? planTable(plan, verb === 'remove')
           : failure
             ? notice('error', h('p', { role: 'alert' }, withNames(failure)))
-            : h('p.quiet', { 'aria-busy': 'true' }, 'The cluster works out what this changes…'),
+            : h('p.quiet', { 'aria-busy': 'true' }, 'Previewing the change…'),
         h(
           'details',
-          h('summary', 'The same in a terminal'),
+          h('summary', 'Equivalent CLI command'),
           command(`graft member ${verb} ${node.name || node.address || node.id} -c ${here()}`),
         ),
       ];
@@ -142,7 +142,7 @@ export function changeMember(verb, node) {
       } catch (error) {
         if (error instanceof ApiError && error.status === 409) {
           makePlan();
-          throw new Error('The members have changed meanwhile. Above is what the change would do now.');
+          throw new Error('Cluster membership has changed. Review the updated preview above, then try again.');
         }
 
         throw error;
@@ -199,25 +199,25 @@ export function transferLeadership(first) {
 
   makePlan();
   return ask({
-    title: 'Who should lead?',
+    title: 'Transfer leadership',
     isLive: true,
     body: redraw => {
       update = redraw;
       return [
-        h('p', 'Writes wait for a moment while leadership moves. None is lost.'),
+        h('p', 'Writes pause briefly during the transfer. No writes are lost.'),
         h(
           'fieldset',
           h('legend.unseen', 'New leader'),
-          choice('', 'Whoever is best placed', !chosen && plan?.to ? `now ${nodeName(member(plan.to))}` : ''),
+          choice('', 'Choose automatically', !chosen && plan?.to ? `currently ${nodeName(member(plan.to))}` : ''),
           voters.map(node =>
             choice(
               node.id,
               nodeName(node),
               !node.reachable
-                ? 'is down'
+                ? 'down'
                 : node.lag
-                  ? `lacks ${plural(node.lag, 'entry', 'entries')}`
-                  : 'has everything',
+                  ? `${plural(node.lag, 'entry', 'entries')} behind`
+                  : 'up to date',
             ),
           ),
         ),
@@ -229,7 +229,7 @@ export function transferLeadership(first) {
     isReady: () => plan !== null && plan.why_not === null,
     act: async signal => {
       const { leader } = await post('/api/v1/leader', body(), { signal });
-      tell(`${nodeName(member(leader))} leads now`);
+      tell(`${nodeName(member(leader))} is now the leader`);
     },
   });
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// The restore dialog: warns about the data that will be lost, uploads the file, and tracks its replication.
+// The restore dialog: warns about the data that will be lost, uploads the file, and shows the replication progress.
 
 import { address, get, sentence } from '../core/api.js';
 import { command, notice } from '../core/blocks.js';
@@ -46,28 +46,29 @@ export async function restore(file) {
       update = redraw;
       return [
         isEmpty
-          ? h('p', 'There are no tables yet, so nothing is lost.')
+          ? h('p', 'The database has no tables, so no data will be lost.')
           : isDatabase
             ? loss(schema)
-            : notice('warning', h('p', "This is no SQLite file. It's run as SQL, as a whole or not at all.")),
+            : notice('warning', h('p', 'This file is not an SQLite database. It will be run atomically as SQL.')),
         given.note && notice('info', given.note),
         2 * given.body.size > free &&
           notice(
             'warning',
-            `${name} has ${size(free)} of disk space left. The file takes twice its size there until all have it.`,
+            `${name} has only ${size(free)} of free disk space. ` +
+              'The restore needs twice the file size there until the file is replicated to all nodes.',
           ),
         h(
           'dl.facts',
           h('dt', 'File'),
           h('dd', `${file.name}, ${size(file.size)}`),
-          h('dt', 'Goes to'),
+          h('dt', 'Target nodes'),
           h('dd', (live.cluster?.nodes ?? []).map(nodeName).join(', ')),
         ),
         !isEmpty &&
           h(
             'p',
-            h('a', { href: address('/db/backup'), download: backupName('db') }, 'Download what is there now'),
-            ' first, and you can go back.',
+            h('a', { href: address('/db/backup'), download: backupName('db') }, 'Download a backup'),
+            ' of the current data first, so that you can roll back.',
           ),
         progress &&
           h(
@@ -83,7 +84,7 @@ export async function restore(file) {
           ),
       ];
     },
-    action: isEmpty ? 'Restore it' : isDatabase ? 'Replace all data' : 'Run it',
+    action: isEmpty ? 'Restore' : isDatabase ? 'Replace all data' : 'Run SQL',
     isDangerous: isDatabase && !isEmpty,
     typed: isEmpty ? undefined : name,
     act: async signal => {
@@ -93,8 +94,8 @@ export async function restore(file) {
           const part = load.replicated / load.size;
           show(
             part < 1
-              ? `The nodes get it: ${size(load.replicated)} of ${size(load.size)}`
-              : 'All nodes check and install it',
+              ? `Replicating: ${size(load.replicated)} of ${size(load.size)}`
+              : 'Verifying and installing on all nodes…',
             part < 1 ? part : null,
           );
         }
@@ -102,7 +103,7 @@ export async function restore(file) {
       try {
         await upload(given.body, signal, part =>
           show(
-            part < 1 ? `It goes to ${name}: ${Math.floor(part * 100)} %` : `${name} checks it`,
+            part < 1 ? `Uploading to ${name}: ${Math.floor(part * 100)}%` : `Verifying on ${name}…`,
             part < 1 ? part : null,
           ),
         );
@@ -123,11 +124,11 @@ function loss(schema) {
     'error',
     h(
       'p',
-      h('strong', 'What is in the database now is lost'),
+      h('strong', 'All current data will be lost'),
       tables > 0 && `: ${plural(tables, 'table')}, ${size(live.metric?.database_size)}`,
       '.',
     ),
-    h('p', 'So is what programs write until the end. Stop them first.'),
+    h('p', 'Writes made before the restore completes will also be lost. Stop your applications first.'),
   );
 }
 
@@ -150,13 +151,13 @@ function upload(file, signal, onProgress) {
         : fail(
             new Error(
               request.status === 413
-                ? 'This file is larger than a node takes at once: 8 GB, unless its program says otherwise.'
-                : error || request.responseText || `The node has answered with ${request.status}.`,
+                ? "This file exceeds the node's size limit for a restore (LoadBytesMax, 8 GB by default)."
+                : error || request.responseText || `The node responded with HTTP status ${request.status}.`,
             ),
           );
     };
     request.onerror = () =>
-      fail(new Error('The connection was lost. Look at the data before you try again: it may have been replaced.'));
+      fail(new Error('The connection was lost, so the outcome is unknown. Check the data before you retry.'));
     signal.addEventListener('abort', () => request.abort());
     request.send(file);
   });
@@ -168,8 +169,8 @@ function upload(file, signal, onProgress) {
  */
 export function explain(failure, name) {
   return /^the database is damaged/.test(failure)
-    ? `${name} is damaged, and nothing was changed. What can be read of it becomes SQL with this, which you can ` +
-        `restore in its place: sqlite3 ${name} .recover > rescued.sql`
+    ? `${name} is corrupt. Nothing was changed. To recover the readable data, run this command and restore ` +
+        `rescued.sql instead: sqlite3 ${name} .recover > rescued.sql`
     : failure;
 }
 

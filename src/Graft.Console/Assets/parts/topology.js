@@ -1,5 +1,5 @@
 // @ts-check
-// Draws the members in a ring at stable positions. The shape shows a node's role, and the border whether it is up.
+// Draws the members in a ring at stable positions. A node's shape shows the role, and the border shows reachability.
 
 import { h } from '../core/dom.js';
 import { nodeName } from '../core/format.js';
@@ -22,7 +22,7 @@ export function topology({ nodes }) {
   const leader = nodes.findIndex(node => node.leads);
   return h(
     'svg.topology',
-    { viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'The members and who leads them' },
+    { viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'Cluster topology' },
     leader >= 0 &&
       nodes.map((node, i) => {
         const [[x1, y1], [x2, y2]] = [placeOf(leader, nodes.length), placeOf(i, nodes.length)];

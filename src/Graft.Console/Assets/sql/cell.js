@@ -19,9 +19,9 @@ function describe(value) {
       ? `blob, ${size(bytes?.length)}`
       : kind === 'text'
         ? bytes
-          ? "text that isn't UTF-8"
+          ? 'text, invalid UTF-8'
           : value === ''
-            ? 'empty text'
+            ? 'empty string'
             : `text, ${plural(textOf(value).length, 'character')}`
         : kind;
 }
@@ -52,8 +52,8 @@ export function cellBar(column, value, ...actions) {
       isLong &&
         h(
           'button.small.plain',
-          { type: 'button', 'aria-label': `Show all of ${column}`, onclick: () => showValue(column, value) },
-          'Show all',
+          { type: 'button', 'aria-label': `View full value of ${column}`, onclick: () => showValue(column, value) },
+          'View full value',
         ),
       actions,
     ),
@@ -81,7 +81,7 @@ export function showValue(column, value) {
         h(
           'button',
           { type: 'button', onclick: () => save(column, /** @type {BlobPart} */ (bytes ?? textOf(value))) },
-          'Save as a file',
+          'Download',
         ),
         h('button.primary', 'Close'),
       ),

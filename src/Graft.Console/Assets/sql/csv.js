@@ -31,11 +31,11 @@ export function readSheet(text) {
   const [names = [], ...rows] = fieldsOf(text, separator);
   const long = rows.findIndex(row => row.length > names.length);
   if (names.length === 0 || rows.length === 0) {
-    throw new Error('The file needs a line with the names of the columns, and at least one row.');
+    throw new Error('The file must contain a header line with column names and at least one row.');
   }
 
   if (long >= 0) {
-    throw new Error(`Row ${long + 1} has ${rows[long].length} fields, and the first line names ${names.length}.`);
+    throw new Error(`Row ${long + 1} has ${rows[long].length} fields, but the header has only ${names.length}.`);
   }
 
   const hasCommas = separator === ';';
@@ -49,7 +49,7 @@ export function readSheet(text) {
   return { columns, rows, hasCommas };
 }
 
-/** @param {string} text The separator is the most frequent candidate in its first line, outside quotes. */
+/** @param {string} text The separator is the most frequent candidate in the first line, outside quotes. */
 function separatorOf(text) {
   const line = (/^(?:"(?:[^"]|"")*"|[^"\r\n])*/.exec(text)?.[0] ?? '').replace(/"(?:[^"]|"")*"/g, '');
   const times = (/** @type {string} */ each) => line.split(each).length;
@@ -108,7 +108,7 @@ export function storeSheet({ columns, rows, hasCommas }, name, table) {
   const targets = columns.map(column => {
     const same = table?.columns.find(each => each.name.toLowerCase() === column.name.toLowerCase());
     if (table && (!same || same.generated)) {
-      throw new Error(`The table ${table.name} has no column ${column.name} that can be written.`);
+      throw new Error(`Table ${table.name} has no writable column named ${column.name}.`);
     }
 
     return same ? { name: same.name, type: /CHAR|CLOB|TEXT/i.test(same.type) ? 'TEXT' : column.type } : column;

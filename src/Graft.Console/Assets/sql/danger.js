@@ -1,5 +1,5 @@
 // @ts-check
-// Describes a statement's effect on the data before it runs.
+// Describes a statement's effect on the data, for the warning shown before a write.
 
 import { isBlank, tokenize, unquote } from './tokens.js';
 
@@ -10,7 +10,7 @@ const wordsOf = sql =>
     .map(token => sql.slice(token.start, token.end));
 
 /**
- * Returns the table whose rows a statement modifies, or null if it modifies something else or the table is uncertain.
+ * Returns the table whose rows a statement modifies, or null for other statements or if the table is uncertain.
  * @param {import('./tokens.js').Statement} statement
  */
 export function targetOf({ sql, verb }) {
@@ -35,17 +35,17 @@ export function dangerOf({ sql, verb }) {
   const upper = words.map(word => word.toUpperCase());
   const nameBehind = (/** @type {string} */ word) => unquote(words[upper.indexOf(word) + 1] ?? '');
   if (verb === 'DELETE' && !upper.includes('WHERE')) {
-    return `This DELETE has no WHERE: it deletes all rows of ${nameBehind('FROM')}.`;
+    return `This DELETE has no WHERE clause and will delete all rows in ${nameBehind('FROM')}.`;
   }
 
   if (verb === 'UPDATE' && !upper.includes('WHERE')) {
-    return `This UPDATE has no WHERE: it changes all rows of ${nameBehind('UPDATE')}.`;
+    return `This UPDATE has no WHERE clause and will update all rows in ${nameBehind('UPDATE')}.`;
   }
 
   if (verb === 'DROP') {
     const name = unquote(words.at(-1) ?? '');
-    return upper[1] === 'TABLE' ? `This deletes the table ${name} with all its rows.` : `This deletes ${name}.`;
+    return upper[1] === 'TABLE' ? `This will drop table ${name} and all its rows.` : `This will drop ${name}.`;
   }
 
-  return verb === 'ALTER' && upper.includes('DROP') ? `This deletes a column with all its values.` : null;
+  return verb === 'ALTER' && upper.includes('DROP') ? `This will drop a column and all its values.` : null;
 }

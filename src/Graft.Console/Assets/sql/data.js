@@ -18,38 +18,38 @@ import { withTargets } from './rows.js';
  * @property {number | null} changed The number of rows that a write changed; null for a read.
  * @property {string | null} index The log index that a read observed, or the log index of a write.
  * @property {number} began Milliseconds until the response started.
- * @property {number} took Milliseconds until it was complete.
+ * @property {number} took Milliseconds until the response was complete.
  */
 
 /** The read consistency levels, from the strongest to the one that works without a quorum. */
 export const levels = [
   {
     name: 'linearizable',
-    title: 'Newest data',
-    says: 'Every write that was confirmed before you ask. Most nodes have to be up.',
+    title: 'Linearizable',
+    says: 'Sees every write acknowledged before the read started. Requires a quorum.',
     query: { level: 'linearizable' },
   },
   {
     name: 'lease',
-    title: 'Newest data, faster',
-    says: 'The same as long as the clocks of all machines run at about the same speed.',
+    title: 'Lease',
+    says: 'Faster than linearizable, with the same guarantee as long as all clocks run at about the same rate.',
     query: { level: 'weak' },
   },
   {
     name: 'bounded',
-    title: 'At most 5 seconds old',
-    says: 'Writes of the last 5 seconds may be missing. Puts no load on other nodes.',
+    title: 'Bounded (5 s)',
+    says: 'May miss writes from the last 5 seconds. Usually served without contacting other nodes.',
     query: { level: 'none', freshness: '5s' },
   },
   {
     name: 'local',
-    title: 'What this node has',
-    says: 'Works without a majority too. Newer writes may be missing.',
+    title: 'Stale',
+    says: "Reads this node's local data, even without a quorum. Recent writes may be missing.",
     query: { level: 'none' },
   },
 ];
 
-/** The selected consistency level. It applies to all pages until the console is closed. */
+/** The selected consistency level, which applies to all pages until the console is closed. */
 export const reading = { level: levels[0].name };
 
 /** @param {string} name */
@@ -118,7 +118,7 @@ export async function readChange({ sql, parameters }, options) {
 }
 
 /**
- * Runs a batch that contains writes. The batch is atomic unless it manages its own transaction.
+ * Runs a batch that contains writes. The batch is atomic unless `ownTransaction` is set.
  * @param {(string | [string, ...Value[]])[]} statements
  * @param {{ signal?: AbortSignal, ownTransaction?: boolean }} [options] `ownTransaction`: they include BEGIN and COMMIT
  * @returns {Promise<Result[]>} Up to the first error.

@@ -1,6 +1,6 @@
 // @ts-check
-// The SQL editor. It uses a plain textarea, so that undo, selection, dictation and screen readers work as usual. A
-// highlighted copy of the text is drawn behind it.
+// The SQL editor: a plain textarea, so that undo, selection, dictation and screen readers work as usual. A highlighted
+// copy of the text is drawn behind the textarea.
 
 import { complete } from './complete.js';
 import { highlight } from './highlight.js';
@@ -165,7 +165,7 @@ export class Editor {
     this.#refresh();
   }
 
-  /** The selected range, or null if it is empty or only whitespace. @returns {Place | null} */
+  /** The selected range, or null if nothing but whitespace is selected. @returns {Place | null} */
   get selection() {
     const { selectionStart: start, selectionEnd: end, value } = this.field;
     return value.slice(start, end).trim() ? { start, end } : null;

@@ -19,28 +19,28 @@ import { toCsv, toInsert, toJson, toMarkdown } from './formats.js';
 export const formats = [
   {
     name: 'CSV',
-    title: 'For spreadsheets: texts that look like formulas get an apostrophe',
+    title: 'For spreadsheets: text that looks like a formula is escaped with an apostrophe',
     ending: 'csv',
     write: ({ columns, rows }) => toCsv(columns, rows),
     // Without a byte order mark, Excel assumes a legacy encoding and shows `ZÃ¼rich`.
     mark: '\ufeff',
   },
   {
-    name: 'CSV, unchanged',
-    title: 'For programs: every text as it is',
+    name: 'CSV (raw)',
+    title: 'For applications: formulas are not escaped',
     ending: 'csv',
     write: ({ columns, rows }) => toCsv(columns, rows, { keepsFormulas: true }),
   },
   { name: 'JSON', title: 'An array of objects', ending: 'json', write: ({ columns, rows }) => toJson(columns, rows) },
   {
     name: 'Markdown',
-    title: 'A table for a page or a ticket',
+    title: 'A table for documents or issues',
     ending: 'md',
     write: ({ columns, rows }) => toMarkdown(columns, rows),
   },
   {
     name: 'INSERT',
-    title: 'Statements that insert the same rows',
+    title: 'SQL INSERT statements',
     ending: 'sql',
     write: ({ columns, rows }, table) => toInsert(columns, rows, table),
   },
@@ -108,7 +108,7 @@ export function exportMenus(table, shown, all) {
       })),
     ),
     menu(
-      'Save',
+      'Export',
       formats.map(({ name, title, ending, write, mark = '' }) => ({
         name,
         title,
@@ -116,7 +116,7 @@ export function exportMenus(table, shown, all) {
           const rows = await all();
           if (rows) {
             save(`${table.replace(/[^\p{L}\p{N}_-]+/gu, '-')}.${ending}`, mark + write(rows, table));
-            tell(`Saved ${plural(rows.rows.length, 'row')}`);
+            tell(`Exported ${plural(rows.rows.length, 'row')}`);
           }
         },
       })),

@@ -37,7 +37,7 @@ export function filterForm(table, add) {
     ),
     h(
       'select',
-      { name: 'is', 'aria-label': 'Condition' },
+      { name: 'is', 'aria-label': 'Operator' },
       [...filters.keys()].map(name => h('option', name)),
     ),
     h('input', { name: 'value', 'aria-label': 'Value', placeholder: 'Value', autocomplete: 'off' }),

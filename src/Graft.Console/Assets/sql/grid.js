@@ -8,7 +8,7 @@ import { kindOf } from './values.js';
 /**
  * @typedef {import('./values.js').Value} Value
  * @typedef {{ name: string, title?: string, sort?: 'ascending' | 'descending' | null, isKey?: boolean,
- *   isAction?: boolean }} Column `isAction`: its cells act as buttons.
+ *   isAction?: boolean }} Column `isAction`: the column's cells act as buttons.
  * @typedef {{ row: number, column: number }} Cell Row -1 is the header.
  * @typedef {object} Content
  * @property {string} label
@@ -61,8 +61,8 @@ export class Grid {
   }
 
   /**
-   * Mounts the grid, for use with the renderer's `own`. The grid has no size while it is detached from the document, so
-   * it measures the visible columns again on each mount.
+   * Mounts the grid, for use with the renderer's `own`. A grid that is detached from the document has no size, so the
+   * visible columns are measured again on each mount.
    */
   place() {
     this.watcher.observe(this.element);

@@ -27,7 +27,7 @@ export class History {
   }
 
   /**
-   * Records executed SQL. A repeated entry moves to the top and stays pinned if it was.
+   * Records executed SQL. A repeated entry moves to the top and keeps its pin.
    * @param {string} sql
    * @param {number} time
    * @param {boolean} ok

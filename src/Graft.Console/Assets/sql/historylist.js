@@ -29,7 +29,7 @@ export function historyList(history, page, take) {
           'button.small.plain',
           {
             type: 'button',
-            title: 'Pinned statements stay',
+            title: 'Pinned statements are kept',
             onclick: change(() => history.clear()),
           },
           'Clear',
@@ -38,7 +38,7 @@ export function historyList(history, page, take) {
     h('input', {
       type: 'search',
       placeholder: 'Search',
-      'aria-label': 'Search the history',
+      'aria-label': 'Search history',
       value: search,
       oninput: (/** @type {any} */ event) => {
         search = event.target.value;
@@ -48,7 +48,7 @@ export function historyList(history, page, take) {
     entries.length === 0
       ? h(
           'p.quiet',
-          search ? 'No statement has these words.' : 'Statements that you run are kept here, in this browser alone.',
+          search ? 'No statements match your search.' : 'Statements you run are saved here, in this browser only.',
         )
       : h(
           'ul',

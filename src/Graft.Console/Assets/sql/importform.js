@@ -25,7 +25,7 @@ export async function importFile(tables) {
     Object.assign(state, { problem: '', sheet: null });
     try {
       if (file.size > bytesMax) {
-        throw new Error('This file has more than 20 MB. The command graft import takes it.');
+        throw new Error('This file is larger than 20 MB. Use graft import instead.');
       }
 
       state.sheet = readSheet(decode(new Uint8Array(await file.arrayBuffer())));
@@ -79,8 +79,8 @@ export async function importFile(tables) {
         h(
           'p',
           target()
-            ? `The rows are added to those of ${target()?.name}.`
-            : 'This table is new. It gets these columns: ',
+            ? `The rows will be appended to the existing table ${target()?.name}.`
+            : 'A new table will be created with these columns: ',
           !target() && state.sheet.columns.map(({ name, type }) => `${name} (${type.toLowerCase()})`).join(', '),
         ),
       ],

@@ -22,7 +22,7 @@ export async function parseLines(reader, rowsMax, charactersMax) {
   for (let characters = 0; ;) {
     const { done, value } = await reader.read();
     if (done) {
-      return { ...answer, error: 'The answer was cut off: the connection was lost, or the node has stopped.' };
+      return { ...answer, error: 'Incomplete response: the connection was lost or the node stopped.' };
     }
 
     const text = decoder.decode(value, { stream: true });

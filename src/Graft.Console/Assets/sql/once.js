@@ -10,7 +10,7 @@
 
 const attemptsMax = 5;
 
-/** Holds a client session and the sequence number of its last write. */
+/** Holds a client session and the sequence number of the last write. */
 export class Writer {
   /** @type {Promise<string> | null} */
   #session = null;
@@ -27,7 +27,7 @@ export class Writer {
   }
 
   /**
-   * Sends a write, and retries it with the same key while its outcome is unknown.
+   * Sends a write, and retries with the same key while the outcome is unknown.
    * @template T
    * @param {(key: string) => Promise<T>} send Sends the request with the given `Idempotency-Key`.
    * @returns {Promise<T>}
@@ -65,6 +65,6 @@ export class Writer {
 /** @param {unknown} error */
 function unsure(error) {
   const known = /** @type {Failure} */ (error);
-  known.message += ' The write may have taken effect all the same. Look at the data before you repeat it.';
+  known.message += ' The write may still have been applied. Check the data before you retry.';
   return error;
 }

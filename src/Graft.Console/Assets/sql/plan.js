@@ -12,38 +12,38 @@
 
 /** @type {[RegExp, Badge, (match: RegExpExecArray) => string][]} */
 const meanings = [
-  [/^SCAN (\d+ )?CONSTANT ROWS?$/, 'none', () => 'Uses values of the statement itself.'],
-  [/^SCAN (\S+) VIRTUAL TABLE INDEX/, 'search', match => `Asks the virtual table ${match[1]}.`],
+  [/^SCAN (\d+ )?CONSTANT ROWS?$/, 'none', () => 'Uses constant values from the statement.'],
+  [/^SCAN (\S+) VIRTUAL TABLE INDEX/, 'search', match => `Queries virtual table ${match[1]}.`],
   [
     /^SCAN (.+) USING COVERING INDEX (.+)$/,
     'scan',
-    match => `Reads all of the index ${match[2]}, and not the table ${match[1]}.`,
+    match => `Scans all of covering index ${match[2]} without reading table ${match[1]}.`,
   ],
   [
     /^SCAN (.+) USING INDEX (.+)$/,
     'scan',
-    match => `Reads all rows of ${match[1]}, in the order of the index ${match[2]}.`,
+    match => `Reads all rows of ${match[1]} in the order of index ${match[2]}.`,
   ],
   [/^SCAN (.+?)( LEFT-JOIN)?$/, 'scan', match => `Reads all rows of ${match[1]}.`],
   [
     /^SEARCH (.+) USING AUTOMATIC .*INDEX \((.+)\)/,
     'build',
-    match => `Makes an index of ${match[1]} for this query alone. A lasting one on the same columns would be faster.`,
+    match => `Builds a temporary index on ${match[1]}. A permanent index on the same columns would be faster.`,
   ],
-  [/^SEARCH (.+) USING INTEGER PRIMARY KEY/, 'search', match => `Finds rows of ${match[1]} by their id.`],
-  [/^SEARCH (.+) USING PRIMARY KEY/, 'search', match => `Finds rows of ${match[1]} by the primary key.`],
-  [/^SEARCH (.+) USING COVERING INDEX (.+?) \(/, 'search', match => `Finds all it needs in the index ${match[2]}.`],
-  [/^SEARCH (.+) USING INDEX (.+?) \(/, 'search', match => `Finds rows of ${match[1]} by the index ${match[2]}.`],
+  [/^SEARCH (.+) USING INTEGER PRIMARY KEY/, 'search', match => `Looks up rows of ${match[1]} by rowid.`],
+  [/^SEARCH (.+) USING PRIMARY KEY/, 'search', match => `Looks up rows of ${match[1]} by primary key.`],
+  [/^SEARCH (.+) USING COVERING INDEX (.+?) \(/, 'search', match => `Reads only covering index ${match[2]}.`],
+  [/^SEARCH (.+) USING INDEX (.+?) \(/, 'search', match => `Looks up rows of ${match[1]} using index ${match[2]}.`],
   [/^SEARCH /, 'search', () => ''],
   [
     /^USE TEMP B-TREE FOR (.+)$/,
     'sort',
-    match => `Sorts ${/ORDER BY/.test(match[1]) ? 'the result' : 'rows'}, because no index has this order.`,
+    match => `Sorts ${/ORDER BY/.test(match[1]) ? 'the result' : 'rows'}, because no index provides this order.`,
   ],
-  [/^MATERIALIZE (.+)$/, 'build', match => `Makes a table of ${match[1]} first.`],
-  [/^CORRELATED /, 'none', () => 'Runs again for each row.'],
-  [/^MULTI-INDEX OR$/, 'none', () => 'Uses an index for each side of OR.'],
-  [/^BLOOM FILTER ON (.+?) \(/, 'build', match => `Leaves out rows that can't match one of ${match[1]}.`],
+  [/^MATERIALIZE (.+)$/, 'build', match => `Materializes ${match[1]} as a temporary table.`],
+  [/^CORRELATED /, 'none', () => 'Runs once for each row of the outer query.'],
+  [/^MULTI-INDEX OR$/, 'none', () => 'Uses a separate index lookup for each OR term.'],
+  [/^BLOOM FILTER ON (.+?) \(/, 'build', match => `Skips rows that can't match any row of ${match[1]}.`],
 ];
 
 /**

@@ -92,24 +92,24 @@ export function sentencesOf({ deleted, detached, preventing, isWhole }) {
   return [
     deleted.length > 1 &&
       `${isWhole ? '' : 'At least '}${plural(deleted.length, 'row')} will be deleted: ${countsOf(deleted)}.`,
-    detached.length > 0 && `${countsOf(detached)} will no longer refer to what is deleted.`,
+    detached.length > 0 && `${countsOf(detached)} will no longer reference the deleted data.`,
     preventing.length > 0 &&
-      `${countsOf(preventing)} still ${preventing.length === 1 ? 'refers' : 'refer'} to what would be deleted. ` +
-        `Delete or change ${preventing.length === 1 ? 'it' : 'them'} first.`,
-    !isWhole && "Rows that refer to it can't all be brought back from here. Download a backup first.",
+      `${countsOf(preventing)} still ${preventing.length === 1 ? 'references' : 'reference'} the data to be deleted. ` +
+        `Delete or update ${preventing.length === 1 ? 'that row' : 'those rows'} first.`,
+    !isWhole && "This deletion can't be undone, because not all related rows can be restored. Download a backup first.",
   ].filter(text => text !== false);
 }
 
-/** Formats the row count per table: `1 row of customer, 2 rows of invoice`. @param {Found[]} rows */
+/** Formats the row count per table: `1 row in customer, 2 rows in invoice`. @param {Found[]} rows */
 export function countsOf(rows) {
   /** @type {Map<string, number>} */
   const counts = new Map();
   rows.forEach(({ table: { name } }) => counts.set(name, (counts.get(name) ?? 0) + 1));
-  return [...counts].map(([name, number]) => `${plural(number, 'row')} of ${name}`).join(', ');
+  return [...counts].map(([name, number]) => `${plural(number, 'row')} in ${name}`).join(', ');
 }
 
 /**
- * Returns the statements that undo the deletion, or null if it can't be undone.
+ * Returns the statements that undo the deletion, or null if no undo is possible.
  * @param {Reach} reach @returns {Change[] | null}
  */
 export function undoOf({ deleted, detached, isWhole }) {
@@ -127,7 +127,7 @@ export function undoOf({ deleted, detached, isWhole }) {
       ];
 }
 
-/** Sorts rows so that each comes after the rows it references. @param {Found[]} rows @returns {Found[]} */
+/** Sorts rows so that referenced (parent) rows come first. @param {Found[]} rows @returns {Found[]} */
 function inOrder(rows) {
   const nameOf = (
     /** @type {string} */ table,

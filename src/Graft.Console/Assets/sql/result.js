@@ -123,7 +123,7 @@ export class Outcome {
       { key: this.key, 'aria-label': 'Result' },
       h(
         'header.panel-head',
-        h('h2', changed ? `${plural(changed, 'row')} changed` : 'Done'),
+        h('h2', changed ? `${plural(changed, 'row')} affected` : 'Done'),
         this.result && this.#facts(this.result),
       ),
       h('code.quiet.one-line', firstLine(this.statement.sql)),
@@ -135,7 +135,7 @@ export class Outcome {
     const isWrite = this.statement.writes;
     const parts = [
       latency(took / 1000) +
-        (took - began > 20 ? `, of which ${latency((took - began) / 1000)} to send the rows` : ''),
+        (took - began > 20 ? `, including ${latency((took - began) / 1000)} to fetch rows` : ''),
       !isWrite && levelOf(this.level).title.toLowerCase(),
     ].filter(Boolean);
     return h(
@@ -144,8 +144,8 @@ export class Outcome {
       index && [
         ' · ',
         isWrite && has('admin')
-          ? h('a', { href: to('log', { from: index }) }, `log entry ${count(Number(index))}`)
-          : `log entry ${count(Number(index))}`,
+          ? h('a', { href: to('log', { from: index }) }, `log index ${count(Number(index))}`)
+          : `log index ${count(Number(index))}`,
       ],
     );
   }
@@ -165,20 +165,20 @@ export function firstLine(sql) {
 const tableOf = sql => /\bfrom\s+("[^"]+"|\w+)/i.exec(sql)?.[1].replaceAll('"', '') ?? 'result';
 
 /** @type {Record<import('./plan.js').Badge, string>} */
-const badges = { scan: 'reads all', search: 'by index', sort: 'sorts', build: 'builds', none: '' };
+const badges = { scan: 'full scan', search: 'index', sort: 'sort', build: 'temporary', none: '' };
 
 /** @param {Statement} statement @param {Step[]} steps */
 function planView(statement, steps) {
   const isSlow = steps.length > 0 && JSON.stringify(steps).includes('"scan"');
   return h(
     'section.panel.result',
-    { 'aria-label': 'Plan' },
-    h('header.panel-head', h('h2', 'Plan'), h('code.quiet.one-line', firstLine(statement.sql))),
-    steps.length > 0 ? planList(steps) : h('p.quiet', 'SQLite needs no plan for this statement.'),
+    { 'aria-label': 'Query plan' },
+    h('header.panel-head', h('h2', 'Query plan'), h('code.quiet.one-line', firstLine(statement.sql))),
+    steps.length > 0 ? planList(steps) : h('p.quiet', 'This statement has no query plan.'),
     isSlow &&
       h(
         'p.quiet.small-text',
-        'A step that reads all rows takes longer in a larger table. An index on the columns of WHERE or ON avoids it.',
+        'A full scan gets slower as the table grows. Consider an index on the columns in the WHERE or ON clause.',
       ),
   );
 }

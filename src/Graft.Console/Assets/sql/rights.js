@@ -11,23 +11,23 @@ import { settings } from '../core/settings.js';
 export function whyNotWrite(table) {
   const login = live.login;
   if (settings.isReadOnly) {
-    return 'You have set this page to read-only. The settings change that.';
+    return 'Read-only mode is on in this browser. You can turn it off in Settings.';
   }
 
   if (login?.read_only) {
-    return 'This node was started with --ui readonly, so its page changes nothing. The command graft sql does.';
+    return 'This console is read-only because the node was started with --ui readonly. Use graft sql to modify data.';
   }
 
   const quorum = live.cluster?.quorum;
   if (quorum && quorum.reachable < quorum.needed) {
-    return 'Too few nodes are up to change data. It works again when a majority is there.';
+    return 'Writes are unavailable because the cluster has no quorum. They resume when a majority of voters is up.';
   }
 
   const needed = table ? `write:${table}` : 'write';
-  const who = login?.name ? `${login.name} may` : 'You may';
+  const who = login?.name ? `User ${login.name}` : 'This account';
   const permissions = login === null || login.admin ? ['write'] : login.permissions;
   return permissions.includes('write') ||
     (table ? permissions.includes(`write:${table}`) : permissions.some(each => each.startsWith('write:')))
     ? null
-    : `${who} read ${table ?? 'data'} and not change it. An administrator can give the permission ${needed}.`;
+    : `${who} has read-only access to ${table ?? 'the data'}. An administrator can grant the ${needed} permission.`;
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// Forms that edit rows. Each shows the statement it generates, and makes no other change.
+// Forms that edit rows. Each form shows the generated statement, and makes no other change.
 
 import { notice } from '../core/blocks.js';
 import { ask, tell } from '../core/dialog.js';
@@ -27,8 +27,8 @@ import { blobOf, bytesOf, guessKind, isNeverEmpty, isSame, kindOf, parse, textOf
 const kindNames = {
   text: 'text',
   integer: 'integer',
-  real: 'number',
-  blob: 'bytes',
+  real: 'real',
+  blob: 'blob',
   null: 'NULL',
   default: 'default',
 };
@@ -57,7 +57,7 @@ const valueOf = field =>
  */
 function missing(fields) {
   const field = fields.find(each => valueOf(each).problem);
-  return field && `${field.text === '' ? 'Fill in' : 'Correct'} ${field.column.name} first.`;
+  return field && `${field.text === '' ? 'Enter a value for' : 'Fix the value of'} ${field.column.name} first.`;
 }
 
 /**
@@ -87,8 +87,8 @@ export async function changeRow(table, seen, first) {
         }),
     );
   const isDone = await ask({
-    title: `Edit a row of ${table.name}`,
-    action: 'Change this row',
+    title: `Edit row in ${table.name}`,
+    action: 'Save changes',
     isWide: true,
     isReady: () => !missing(fields) && changes().size > 0,
     isTouched: () => changes().size > 0,
@@ -98,14 +98,14 @@ export async function changeRow(table, seen, first) {
           'warning',
           h(
             'p',
-            `Somebody else has changed this row meanwhile: ${others.join(', ')}. `,
-            "Fields that you haven't changed show what is there now. ",
-            'Change the row again if you still want to.',
+            `This row was modified after you loaded it: ${others.join(', ')}. `,
+            "The fields you haven't edited now show the current values. ",
+            'Save again to apply your changes.',
           ),
         ),
       form(fields, update, start),
       statement(
-        missing(fields) ?? (changes().size > 0 ? updateRow(table, seen, changes()) : 'Nothing is changed yet.'),
+        missing(fields) ?? (changes().size > 0 ? updateRow(table, seen, changes()) : 'No changes yet.'),
         whyAsSeen,
       ),
     ],
@@ -115,7 +115,7 @@ export async function changeRow(table, seen, first) {
         const now = await rowNow(table, seen);
         others = differences(seen, now).map(
           name =>
-            `${name} was ${cellText(seen.get(name) ?? null, 40)}, and is ${cellText(now.get(name) ?? null, 40)}`,
+            `${name} changed from ${cellText(seen.get(name) ?? null, 40)} to ${cellText(now.get(name) ?? null, 40)}`,
         );
         const mine = changes();
         seen = now;
@@ -127,19 +127,19 @@ export async function changeRow(table, seen, first) {
 
         throw new Error(
           others.length > 0
-            ? "The row wasn't changed."
-            : "The row wasn't changed. A trigger of this table may have prevented it.",
+            ? "The row wasn't updated."
+            : "The row wasn't updated. A trigger on this table may have prevented the update.",
         );
       }
 
-      tell('Changed 1 row');
+      tell('Updated 1 row');
       // The stored values may differ from those sent, for example because of a trigger.
       const now = await rowNow(table, new Map([...seen, ...changes()])).catch(() => null);
       const before = new Map([...changes().keys()].map(name => [name, seen.get(name) ?? null]));
       undo = now && [updateRow(table, now, before)];
     },
   });
-  return isDone ? { text: 'The row is changed.', undo } : null;
+  return isDone ? { text: 'Row updated.', undo } : null;
 }
 
 /**
@@ -157,7 +157,7 @@ async function rowNow(table, seen) {
     rows: [row],
   } = await readChange(findRow(table, seen), { level: 'linearizable' });
   if (!row) {
-    throw new Error('Somebody else has deleted this row meanwhile.');
+    throw new Error('This row was deleted after you loaded it.');
   }
 
   return rowOf(table, row);
@@ -186,7 +186,7 @@ export async function addRow(table) {
     );
   const isDone = await ask({
     title: `Add a row to ${table.name}`,
-    action: 'Add this row',
+    action: 'Add row',
     isWide: true,
     isReady: () => !missing(fields),
     isTouched: () => fields.some(field => field.text !== '' || field.file !== undefined),
@@ -199,7 +199,7 @@ export async function addRow(table) {
       tell('Added 1 row');
     },
   });
-  return isDone ? { text: 'The row is added.', undo: null } : null;
+  return isDone ? { text: 'Row added.', undo: null } : null;
 }
 
 /**
@@ -232,7 +232,7 @@ export async function removeRow(table, seen, tables) {
   let found = null;
   let isAsked = false;
   const isDone = await ask({
-    title: `Delete this row of ${table.name}?`,
+    title: `Delete this row from ${table.name}?`,
     action: () => (found && found.deleted.length > 1 ? `Delete ${rowsOf(found)}` : 'Delete this row'),
     isDangerous: true,
     isWide: true,
@@ -248,7 +248,7 @@ export async function removeRow(table, seen, tables) {
 
       return [
         found === null
-          ? h('p.quiet', 'Looking for rows that refer to it…')
+          ? h('p.quiet', 'Checking for referencing rows…')
           : sentencesOf(found).map(text => notice('warning', h('p', text))),
         statement(deleteRow(table, seen), whyAsSeen),
       ];
@@ -257,7 +257,7 @@ export async function removeRow(table, seen, tables) {
       const before = found;
       found = await look();
       if (before && sentencesOf(before).join() !== sentencesOf(found).join()) {
-        throw new Error('Other rows refer to it by now. So nothing was deleted yet.');
+        throw new Error('The referencing rows have changed, so nothing was deleted. Review the effects and try again.');
       }
 
       const result = await writeChange(deleteRow(table, seen), signal);
@@ -265,8 +265,8 @@ export async function removeRow(table, seen, tables) {
         const names = differences(seen, await rowNow(table, seen));
         throw new Error(
           names.length > 0
-            ? `Somebody else has changed this row meanwhile (${names.join(', ')}). So it wasn't deleted.`
-            : "The row wasn't deleted. A trigger of this table may have prevented it.",
+            ? `The row wasn't deleted, because it was modified after you loaded it (${names.join(', ')}).`
+            : "The row wasn't deleted. A trigger on this table may have prevented the deletion.",
         );
       }
 
@@ -276,7 +276,7 @@ export async function removeRow(table, seen, tables) {
   const reach = /** @type {import('./reach.js').Reach | null} */ (found);
   return isDone && reach
     ? {
-        text: reach.deleted.length > 1 ? `Deleted: ${countsOf(reach.deleted)}.` : 'The row is deleted.',
+        text: reach.deleted.length > 1 ? `Deleted ${countsOf(reach.deleted)}.` : 'Row deleted.',
         undo: undoOf(reach),
       }
     : null;
@@ -291,7 +291,7 @@ export async function undoChanges(undo) {
   let left = 0;
   const isDone = await ask({
     title: 'Undo the last change?',
-    action: 'Undo it',
+    action: 'Undo change',
     isWide: true,
     body: () => [
       undo.slice(0, undoShown).map(change => statement(change)),
@@ -300,20 +300,20 @@ export async function undoChanges(undo) {
     act: async signal => {
       left = (await writeChanges(undo, signal)).filter(result => result.changed === 0).length;
       if (left === undo.length) {
-        throw new Error('Somebody has changed this row since. So nothing was undone.');
+        throw new Error('Nothing was undone, because the row has been modified since your change.');
       }
 
-      tell('Undone');
+      tell('Change undone');
     },
   });
-  const but = left > 0 ? ` Somebody has changed ${plural(left, 'row')} since: there nothing was undone.` : '';
-  return isDone ? { text: `The change is undone.${but}`, undo: null } : null;
+  const but = left > 0 ? ` Skipped ${plural(left, 'row')} modified since your change.` : '';
+  return isDone ? { text: `Change undone.${but}`, undo: null } : null;
 }
 
 /** The maximum number of undo statements displayed. */
 const undoShown = 5;
 
-const whyAsSeen = 'Its conditions see to it that nothing happens if somebody else has changed the row meanwhile.';
+const whyAsSeen = 'The WHERE clause ensures that nothing happens if the row was modified after you loaded it.';
 
 /**
  * @param {Change | string} change A string explains why there is no statement yet.
@@ -354,7 +354,7 @@ function form(fields, update, first, added) {
           h('span.quiet', ` ${column.type.toLowerCase()}${column.key > 0 ? ' · key' : ''}`),
         ),
         column.generated
-          ? h('output', { id }, 'computed')
+          ? h('output', { id }, 'generated')
           : [input(field, id, update, column.name === first, added), kindList(field, update, added)],
         problem && h('p.error-text.small-text', problem),
       );
@@ -380,11 +380,11 @@ function input(field, id, update, isFirst, added) {
     field.kind === 'null'
       ? 'NULL'
       : field.kind === 'default'
-        ? (column.default ?? (added && isNumbered(added, column) ? 'the next number' : 'NULL'))
+        ? (column.default ?? (added && isNumbered(added, column) ? 'auto-generated' : 'NULL'))
         : valueOf(field).problem
-          ? 'needed'
+          ? 'required'
           : field.kind === 'text'
-            ? 'empty text'
+            ? 'empty string'
             : '';
   return h(isLong ? 'textarea' : 'input', {
     id,
@@ -429,7 +429,7 @@ function bytesInput(field, id, update) {
         }),
     h('input', {
       type: 'file',
-      'aria-label': `${field.column.name} from a file`,
+      'aria-label': `Load ${field.column.name} from a file`,
       onchange: async (/** @type {any} */ event) => {
         const [file] = event.target.files;
         if (file) {
@@ -454,7 +454,7 @@ function kindList(field, update, added) {
   return h(
     'select',
     {
-      'aria-label': `Kind of ${field.column.name}`,
+      'aria-label': `Type of ${field.column.name}`,
       onchange: (/** @type {any} */ event) => {
         field.kind = event.target.value;
         field.isFixed = true;

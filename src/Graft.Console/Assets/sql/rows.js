@@ -92,13 +92,13 @@ export function isRowId(table) {
  */
 export function whyNotEditable(table) {
   return table.type === 'view'
-    ? 'This is a view. Change the rows of its tables instead.'
+    ? "Views can't be edited here. Edit the underlying tables instead."
     : table.type === 'shadow'
-      ? 'This table belongs to a virtual table, which keeps its data in it.'
+      ? "This is a shadow table that stores a virtual table's data. It can't be edited here."
       : keyOf(table)
         ? null
-        : 'This table has no key, and its columns hide the numbers of its rows. So no row can be told from others. ' +
-          'Change them on the SQL page.';
+        : "This table has no usable primary key and its columns shadow the rowid, so rows can't be identified. " +
+          'Use the SQL editor to modify them.';
 }
 
 /** The filter operators and the SQL that each generates. */
@@ -117,7 +117,7 @@ export const filters = new Map([
 ]);
 
 /**
- * Builds the query for one page of rows. If rows are identified by the rowid, it is the first column.
+ * Builds the query for one page of rows. If the rowid is the key, the rowid is the first column.
  * @param {Table} table
  * @param {Asked & {sort?: string | null, descending?: boolean, limit: number, offset?: number}} options
  * @returns {Change}
@@ -187,7 +187,7 @@ function conditionsOf(table, { filters: asked = [], search = '' }) {
 }
 
 /**
- * Builds an UPDATE that applies only if the row is unchanged since it was read.
+ * Builds an UPDATE that applies only if the row still has the values that were read.
  * @param {Table} table
  * @param {Map<string, Value>} seen The row's values by column, including the rowid if that is the key.
  * @param {Map<string, Value>} changes

@@ -25,7 +25,7 @@ import { noTable, tableHead } from './structure.js';
 
 const pageRows = 200;
 
-/** The last change to each table, kept so that it can still be undone after the user returns to the page. */
+/** The last change to each table, kept so that undo is still available after the user returns to the page. */
 const lastDone = /** @type {Map<string, import('./rowform.js').Done>} */ (new Map());
 
 /** @param {import('../core/page.js').Context} page @param {string} name @returns {import('../core/page.js').View} */
@@ -62,7 +62,7 @@ class RowsPage {
         ? readChange(selectRows(table, { ...asked, limit: pageRows, offset: number * pageRows }), { signal })
         : null;
     });
-    // Counting can be slow, so it is a separate request that doesn't delay the rows.
+    // Counting can be slow, so a separate request is used that doesn't delay the rows.
     this.counted = page.load(async signal => {
       const table = await whenKnown();
       const { sql, parameters } = countRows(/** @type {Table} */ (table), this.choice);
@@ -111,7 +111,7 @@ class RowsPage {
       tableHead(
         name,
         'rows',
-        h('a.button', { href: to('sql', { q: table ? queryText(table, choice) : '' }) }, 'Open in SQL'),
+        h('a.button', { href: to('sql', { q: table ? queryText(table, choice) : '' }) }, 'Open in SQL editor'),
         table &&
           !why &&
           h('button.primary', { type: 'button', onclick: () => this.#done(addRow(table)) }, 'Add a row'),
@@ -214,7 +214,7 @@ class RowsPage {
                 this.reload();
               },
             },
-            'Read what this node has',
+            'Retry as a stale read',
           ),
         ),
     ];
@@ -228,9 +228,9 @@ class RowsPage {
       return h(
         'p.quiet',
         page > 0
-          ? 'There are no more rows.'
+          ? 'No more rows.'
           : filters.length > 0 || search
-            ? 'No row fits.'
+            ? 'No matching rows.'
             : 'This table has no rows.',
       );
     }
@@ -245,7 +245,7 @@ class RowsPage {
       skip: hidden,
       columns: [
         ...(hidden ? [{ name: '' }] : []),
-        ...(mayChange ? [{ name: '', title: 'Change a row', isAction: true }] : []),
+        ...(mayChange ? [{ name: '', title: 'Edit a row', isAction: true }] : []),
         ...columns.map(({ name, type, key }) => ({
           name,
           title: `${name} ${type}`,
@@ -345,7 +345,7 @@ class RowsPage {
   }
 
   /**
-   * Renders links to the row that this row references, and to the rows that reference it.
+   * Renders links that follow foreign keys in both directions: to the parent row, and to the child rows.
    * @param {Table} table
    * @param {Map<string, Value>} seen
    * @param {string} column
@@ -361,7 +361,7 @@ class RowsPage {
             each.table.toLowerCase() === table.name.toLowerCase() && !each.to.includes(/** @type {any} */ (null)),
         )
         .map(each => ({
-          name: `${other.name}${other.name === table.name ? ` by ${each.columns.join(', ')}` : ''}`,
+          name: `${other.name}${other.name === table.name ? ` (${each.columns.join(', ')})` : ''}`,
           act: () =>
             go(
               place(
@@ -383,7 +383,7 @@ class RowsPage {
           },
           `Open ${key.table}`,
         ),
-      others.length > 0 && menu('Rows that refer to it', others),
+      others.length > 0 && menu('Referenced by', others),
     ];
   }
 

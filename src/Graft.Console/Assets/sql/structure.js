@@ -1,5 +1,5 @@
 // @ts-check
-// The structure view of a table: its definition and its related tables.
+// The structure view of a table: the definition and the related tables.
 
 import { notice, panel, pending, table as list } from '../core/blocks.js';
 import { h, own } from '../core/dom.js';
@@ -41,7 +41,7 @@ export function tableHead(name, part, ...actions) {
 export const noTable = name =>
   notice(
     'warning',
-    h('p', `There is no table ${name}, or you may not read it.`),
+    h('p', `Table ${name} doesn't exist, or you don't have permission to read it.`),
     h('a.button', { href: to('schema') }, 'All tables'),
   );
 
@@ -79,16 +79,16 @@ function parts(table, all) {
           { name: 'Name', cell: column => [h('code', column.name), column.key > 0 && h('span.tag.beside', 'key')] },
           { name: 'Type', cell: column => (column.type ? h('code', column.type) : 'any') },
           {
-            name: 'NULL',
+            name: 'Nullable',
             cell: column =>
               column.not_null || (column.key > 0 && (table.without_rowid || isRowId(table))) ? 'no' : 'yes',
           },
           {
             name: 'Default',
             cell: column =>
-              column.generated ? 'computed' : column.default === null ? '–' : h('code', column.default),
+              column.generated ? 'generated' : column.default === null ? '–' : h('code', column.default),
           },
-          { name: 'Refers to', cell: column => reference(keyOf(column.name), column.name) },
+          { name: 'References', cell: column => reference(keyOf(column.name), column.name) },
         ],
       }),
     ),
@@ -103,13 +103,13 @@ function parts(table, all) {
             {
               name: 'Columns',
               isWide: true,
-              cell: index => h('code', index.columns.map(column => column ?? 'an expression').join(', ')),
+              cell: index => h('code', index.columns.map(column => column ?? '(expression)').join(', ')),
             },
             {
-              name: 'Kind',
+              name: 'Type',
               cell: index => [
                 index.origin === 'pk' ? 'primary key' : index.unique ? 'unique' : 'index',
-                index.partial && ', some rows',
+                index.partial && ', partial',
               ],
             },
             { name: 'Name', cell: index => h('code', { title: index.sql ?? undefined }, index.name) },
@@ -118,9 +118,9 @@ function parts(table, all) {
       ),
     referring.length > 0 &&
       panel(
-        'Tables that refer to this one',
+        'Referenced by',
         list({
-          label: 'Tables that refer to this one',
+          label: 'Referenced by',
           rows: referring,
           key: ({ other, key }) => `${other.name} ${key.columns}`,
           columns: [
@@ -128,8 +128,8 @@ function parts(table, all) {
               name: 'Table',
               cell: ({ other }) => h('a', { href: to('schema', other.name, 'structure') }, other.name),
             },
-            { name: 'By', cell: ({ key }) => h('code', key.columns.join(', ')) },
-            { name: 'If a row here is deleted', cell: ({ key }) => onDelete(key) },
+            { name: 'Columns', cell: ({ key }) => h('code', key.columns.join(', ')) },
+            { name: 'On delete', cell: ({ key }) => onDelete(key) },
           ],
         }),
       ),
@@ -150,12 +150,12 @@ function parts(table, all) {
 /** @param {ForeignKey} key */
 const onDelete = key =>
   key.on_delete === 'CASCADE'
-    ? 'its rows are deleted too'
+    ? 'cascade'
     : key.on_delete === 'SET NULL'
-      ? 'they lose the reference'
+      ? 'set NULL'
       : key.on_delete === 'SET DEFAULT'
-        ? 'they refer to the default'
-        : 'not while rows refer to it';
+        ? 'set default'
+        : 'rejected while referenced';
 
 /** @param {ForeignKey | undefined} key @param {string} column */
 function reference(key, column) {

@@ -28,7 +28,7 @@ const pattern = new RegExp(kinds.map(([, look]) => `(${look.source})`).join('|')
 const letters = /[A-Za-z0-9_$\u0080-\uFFFF]+/y;
 
 /**
- * Splits SQL into tokens that cover it without gaps.
+ * Splits SQL into tokens that cover the text without gaps.
  * @param {string} sql
  * @returns {Token[]}
  */
@@ -74,11 +74,11 @@ export function unquote(text) {
 /**
  * @typedef {object} Statement
  * @property {string} sql Excludes the trailing semicolon and surrounding whitespace and comments.
- * @property {number} start Its offset in the text.
+ * @property {number} start The statement's offset in the text.
  * @property {number} end
- * @property {number} next The offset after its semicolon.
- * @property {string} verb Its first word in upper case (including `EXPLAIN`); for WITH, the main statement's verb.
- * @property {boolean} writes Whether it may modify data. BEGIN and similar statements count as writes.
+ * @property {number} next The offset after the semicolon.
+ * @property {string} verb The first word in upper case (including `EXPLAIN`); for WITH, the main statement's verb.
+ * @property {boolean} writes Whether the statement may modify data. BEGIN and similar statements count as writes.
  */
 
 /**

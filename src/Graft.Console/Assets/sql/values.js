@@ -125,25 +125,25 @@ export function parse(text, kind) {
       const hex = text.replace(/\s+/g, '').replace(/^x'(.*)'$/i, '$1');
       return /^([0-9a-f]{2})*$/i.test(hex)
         ? { value: blobOf(Uint8Array.from(hex.match(/../g) ?? [], pair => parseInt(pair, 16))) }
-        : { problem: 'Bytes are pairs of the digits 0 to 9 and a to f, such as 00ff.' };
+        : { problem: 'A blob must be pairs of hexadecimal digits, such as 00ff.' };
     }
 
     case 'integer': {
       const digits = text.trim();
       if (!/^[+-]?\d+$/.test(digits)) {
-        return { problem: 'An integer has digits only, such as 42 or -7.' };
+        return { problem: 'An integer must be a whole number, such as 42 or -7.' };
       }
 
       const number = BigInt(digits.replace('+', ''));
       return number > integerMax || number < -integerMax - 1n
-        ? { problem: 'An integer is from -9223372036854775808 to 9223372036854775807.' }
+        ? { problem: 'An integer must be between -9223372036854775808 and 9223372036854775807.' }
         : { value: Number.isSafeInteger(Number(number)) ? Number(number) : { $integer: String(number) } };
     }
 
     case 'real': {
       const real = text.trim().replace(/^([+-]?)inf(inity)?$/i, '$1Infinity');
       if (!/^[+-]?(Infinity|(\d+\.?\d*|\.\d+)(e[+-]?\d+)?)$/i.test(real)) {
-        return { problem: 'A number has a point and no commas, such as 3.14 or 1e6.' };
+        return { problem: 'A real must be a number without commas, such as 3.14 or 1e6.' };
       }
 
       const number = Number(real);
@@ -192,7 +192,7 @@ export function guessKind(text, type, before) {
 }
 
 /**
- * Returns a warning about storing text in a numeric column, where it breaks sums and comparisons.
+ * Returns a warning about storing text in a numeric column, which breaks sums and comparisons.
  * @param {string} text
  * @param {string} type The column's declared type.
  */
@@ -201,8 +201,8 @@ export function whyOddText(text, type) {
     return undefined;
   }
 
-  const advice = /^\s*-?\d+,\d+\s*$/.test(text) ? ` Write ${text.trim().replace(',', '.')} for a number.` : '';
-  return `This column is for numbers, and this is stored as text.${advice}`;
+  const advice = /^\s*-?\d+,\d+\s*$/.test(text) ? ` To store a number, enter ${text.trim().replace(',', '.')}.` : '';
+  return `This column is numeric, but the value will be stored as text.${advice}`;
 }
 
 /** Whether an empty field means NULL for this column type. @param {string} type */

@@ -3,18 +3,18 @@ using Graft.Consensus;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Expires the leases of unresponsive lock owners. It runs on every member, but acts only on the leader.
+/// Expires the leases of unresponsive lock owners. Runs on every member, but acts only on the leader.
 /// </summary>
 /// <remarks>
 /// <para>
-/// It measures on the member's monotonic clock how long the state has recorded no contact from an owner, so a jump of
-/// the wall clock expires no lease. The holder measures its lease from the earlier time at which it sent that command,
-/// and this watch waits longer (<see cref="TimeoutOf"/>). The holder therefore notices first, as long as the clock
-/// rates differ by less than 5%.
+/// The time since an owner's last applied command is measured on this member's monotonic clock, so a jump of the wall
+/// clock can't expire a lease. The owner measures the lease from the earlier time at which it sent that command, and
+/// this watch waits longer than the lease (<see cref="TimeoutOf"/>). The owner therefore notices the expiry first, as
+/// long as the clock rates differ by less than 5%.
 /// </para>
 /// <para>
-/// The expire command names the owner's last known entry, and has no effect if a later one has been committed. So a
-/// partitioned or paused member can do no harm.
+/// The expire command specifies the log index of the owner's last known command, and has no effect if a later command
+/// has been committed. A partitioned or paused member therefore can't expire a lease that was renewed.
 /// </para>
 /// </remarks>
 internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
@@ -28,7 +28,7 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
     /// <summary>Returns how long an owner must be silent before its lease is expired.</summary>
     internal static TimeSpan TimeoutOf(TimeSpan lease) => lease + (lease / 20);
 
-    /// <summary>Runs until it is cancelled or the group stops on this node.</summary>
+    /// <summary>Runs until canceled, or until the group stops on this node.</summary>
     internal async Task RunAsync(CancellationToken ended)
     {
         LogIndex seen = LogIndex.Zero;
@@ -43,7 +43,8 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
                 List<LockLease> owners = LockQueries.ReadOwners(result.Answer.Span);
                 await ExpireAsync(owners, ended);
 
-                // Pause even without owners, because other primitives may write thousands of entries per second.
+                // Pause even without owners, because other primitives, such as maps, may write thousands of entries per
+                // second, and each entry would wake the query.
                 await Task.Delay(
                     owners.Count > 0 ? owners.Min(static owner => owner.Lease) / 20 : IdlePause,
                     time,
@@ -54,11 +55,12 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
             {
                 return;
             }
-            catch (ReadFailedException quiet) when (quiet.Reason == RejectReason.TimedOut)
+            catch (ReadFailedException exception) when (exception.Reason == RejectReason.TimedOut)
             {
                 // Nothing was written.
             }
-            catch (RejectedException over) when (over.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
+            catch (RejectedException rejection)
+                when (rejection.Reason is RejectReason.Stopping or RejectReason.NoSuchGroup)
             {
                 return;
             }
@@ -71,9 +73,9 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
 
     private async Task ExpireAsync(List<LockLease> owners, CancellationToken ended)
     {
-        foreach (ulong gone in _silent.Keys.Except(owners.Select(static owner => owner.Owner)).ToArray())
+        foreach (ulong removedOwner in _silent.Keys.Except(owners.Select(static owner => owner.Owner)).ToArray())
         {
-            _silent.Remove(gone);
+            _silent.Remove(removedOwner);
         }
 
         long now = time.GetTimestamp();

@@ -3,7 +3,7 @@ namespace Graft.Coordination;
 /// <summary>The context in which a lock command is applied.</summary>
 /// <param name="Index">The command's log index.</param>
 /// <param name="Fence">
-/// The fencing token for any grant that the command causes. It is higher than that of any earlier entry.
+/// The fencing token for any grant that the command causes. Higher than the token of any earlier entry.
 /// </param>
 /// <param name="Time">The log time in ticks, for display only.</param>
 internal readonly record struct LockApplyContext(ulong Index, long Fence, long Time);

@@ -12,8 +12,8 @@ internal readonly record struct LockCommand
     internal ulong Owner { get; init; }
 
     /// <summary>
-    /// The log index of the owner's last acknowledged command. For <see cref="LockOperation.Expire"/>, that of its last
-    /// command known to the leader.
+    /// The log index of the owner's last acknowledged command. For <see cref="LockOperation.Expire"/>, the index of the
+    /// owner's last command that the leader has applied.
     /// </summary>
     internal ulong Heard { get; init; }
 
@@ -23,7 +23,7 @@ internal readonly record struct LockCommand
 
     internal int Places { get; init; }
 
-    /// <summary>Whether the request is queued if it can't be granted immediately.</summary>
+    /// <summary>Whether to queue the request if it can't be granted immediately.</summary>
     internal bool Waits { get; init; }
 
     /// <summary>Whether an earlier command for this ticket may still arrive.</summary>
@@ -56,8 +56,8 @@ internal readonly record struct LockCommand
         return to.Written;
     }
 
-    /// <summary>Decodes a command that has had its kind byte removed.</summary>
-    /// <returns>False if this version doesn't know the command, or it exceeds a limit.</returns>
+    /// <summary>Decodes a command, without the leading kind byte.</summary>
+    /// <returns>False if the command is unknown to this version, malformed, or exceeds a limit.</returns>
     internal static bool TryRead(ReadOnlySpan<byte> command, out LockCommand read)
     {
         try
@@ -130,6 +130,6 @@ internal enum LockOperation : byte
     /// <summary>Releases a lock or slot, or cancels a wait.</summary>
     Release = 5,
 
-    /// <summary>Sent by the leader to end a session that has been silent for its whole lease.</summary>
+    /// <summary>Sent by the leader to end a session that has sent no command for a whole lease.</summary>
     Expire = 6,
 }

@@ -24,10 +24,10 @@ internal enum LockOutcome : byte
     /// <summary>Others hold the lock, and the request is not queued.</summary>
     Taken = 5,
 
-    /// <summary>The owner is unknown: its lease has expired and its locks were released.</summary>
+    /// <summary>The owner is unknown, because the lease has expired and the owner's locks were released.</summary>
     OwnerGone = 6,
 
-    /// <summary>The owner has abandoned this ticket or a later one. It must retry with a new ticket.</summary>
+    /// <summary>The owner has abandoned this ticket or a later one, and must retry with a new ticket.</summary>
     TicketPassed = 7,
 
     /// <summary>The lock's queue is full (<see cref="LockLimits.WaitersMax"/>).</summary>

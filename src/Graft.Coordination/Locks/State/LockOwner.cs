@@ -11,14 +11,14 @@ internal sealed class LockOwner(ulong id, string name, TimeSpan lease)
     internal TimeSpan Lease => lease;
 
     /// <summary>
-    /// The log index of the owner's last command. An expire command must name this index, so any later command cancels
-    /// the expiry.
+    /// The log index of the owner's last command. An expire command must specify this index, so any later command from
+    /// the owner cancels the expiry.
     /// </summary>
     internal ulong HeardAt { get; set; }
 
     /// <summary>
-    /// Requests with a lower ticket are rejected, because the process abandoned one without knowing whether it was
-    /// applied.
+    /// Requests with a lower ticket are rejected, because the process abandoned a request whose outcome was unknown,
+    /// and that request may still arrive.
     /// </summary>
     internal ulong TicketFloor { get; set; }
 

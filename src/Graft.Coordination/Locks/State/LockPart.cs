@@ -1,7 +1,7 @@
 namespace Graft.Coordination;
 
 /// <summary>
-/// The lock and semaphore part of the coordination state. It decodes commands for the lock table and encodes the
+/// The lock and semaphore part of the coordination state. Decodes commands for the lock table and encodes the
 /// responses.
 /// </summary>
 internal sealed class LockPart : ICoordinationPart
@@ -69,7 +69,8 @@ internal sealed class LockPart : ICoordinationPart
         if (version != SnapshotVersion)
         {
             throw new InvalidDataException(
-                $"The snapshot has locks in version {version}, and this program knows {SnapshotVersion}: update it."
+                $"The snapshot stores locks in format version {version}, but this node supports only version "
+                    + $"{SnapshotVersion}. Upgrade this node."
             );
         }
 
@@ -115,11 +116,11 @@ internal sealed class LockPart : ICoordinationPart
         into.Write(request.Since);
     }
 
-    private LockResponse Apply(in LockCommand command, in LockApplyContext at, ulong chance)
+    private LockResponse Apply(in LockCommand command, in LockApplyContext at, ulong seed)
     {
         if (command.Operation == LockOperation.Open)
         {
-            return _table.Open(command.Name, command.Lease, chance, at) is { } opened
+            return _table.Open(command.Name, command.Lease, seed, at) is { } opened
                 ? new LockResponse(LockOutcome.Opened, opened.Id)
                 : new LockResponse(LockOutcome.GroupFull);
         }
@@ -138,7 +139,7 @@ internal sealed class LockPart : ICoordinationPart
         switch (command.Operation)
         {
             case LockOperation.Acquire:
-                LockOutcome asked = _table.Acquire(
+                LockOutcome acquireOutcome = _table.Acquire(
                     owner,
                     command.Ticket,
                     command.Key,
@@ -146,7 +147,7 @@ internal sealed class LockPart : ICoordinationPart
                     command.Waits,
                     at
                 );
-                return Respond(asked, owner, command.Ticket, command.Key);
+                return Respond(acquireOutcome, owner, command.Ticket, command.Key);
             case LockOperation.Release:
                 LockKey? key = owner.Requests.GetValueOrDefault(command.Ticket)?.Key;
                 LockOutcome outcome = _table.Release(owner, command.Ticket, command.IsUnsettled, command.KeepsHeld, at);

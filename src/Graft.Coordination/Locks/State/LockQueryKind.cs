@@ -24,10 +24,10 @@ internal readonly record struct LockLease(ulong Owner, ulong HeardAt, TimeSpan L
 /// <summary>Encodes and decodes lock queries and their responses.</summary>
 internal static class LockQueries
 {
-    // A response ends after the lock that exceeds this size, and the client requests the next page.
+    // A page ends after the lock that takes the response over this size. The client then requests the next page.
     private const int ListBytesMax = 64 << 10;
 
-    // Further holders of a semaphore are omitted.
+    // The maximum number of holders listed for a semaphore.
     private const int HoldersMax = 100;
 
     internal static ReadOnlyMemory<byte> GrantsQuery(ulong owner, long since) =>
@@ -49,9 +49,9 @@ internal static class LockQueries
             .Written;
 
     /// <exception cref="ArgumentException">The query kind is unknown.</exception>
-    internal static ReadOnlyMemory<byte> Execute(LockTable table, ReadOnlySpan<byte> question)
+    internal static ReadOnlyMemory<byte> Execute(LockTable table, ReadOnlySpan<byte> query)
     {
-        var from = new FieldReader(question);
+        var from = new FieldReader(query);
         var to = new FieldWriter();
         switch ((LockQueryKind)from.Byte())
         {
@@ -72,18 +72,18 @@ internal static class LockQueries
                 break;
             default:
                 throw new ArgumentException(
-                    "This node's program doesn't know the question about locks. If a newer program asks it, update the "
-                        + "nodes first.",
-                    nameof(question)
+                    "This node doesn't support this lock query. If a newer version sent the query, upgrade "
+                        + "the nodes first.",
+                    nameof(query)
                 );
         }
 
         return to.Written;
     }
 
-    internal static List<LockGrant> ReadGrants(ReadOnlySpan<byte> answer)
+    internal static List<LockGrant> ReadGrants(ReadOnlySpan<byte> response)
     {
-        var from = new FieldReader(answer);
+        var from = new FieldReader(response);
         List<LockGrant> grants = [];
         while (!from.IsAtEnd)
         {
@@ -93,9 +93,9 @@ internal static class LockQueries
         return grants;
     }
 
-    internal static List<LockLease> ReadOwners(ReadOnlySpan<byte> answer)
+    internal static List<LockLease> ReadOwners(ReadOnlySpan<byte> response)
     {
-        var from = new FieldReader(answer);
+        var from = new FieldReader(response);
         List<LockLease> owners = [];
         while (!from.IsAtEnd)
         {
@@ -106,9 +106,9 @@ internal static class LockQueries
     }
 
     /// <returns>The locks, and whether this is the last page.</returns>
-    internal static (List<LockInfo> Locks, bool IsLast) ReadList(ReadOnlySpan<byte> answer)
+    internal static (List<LockInfo> Locks, bool IsLast) ReadList(ReadOnlySpan<byte> response)
     {
-        var from = new FieldReader(answer);
+        var from = new FieldReader(response);
         List<LockInfo> locks = [];
         while (from.Byte() == 1)
         {
@@ -130,12 +130,12 @@ internal static class LockQueries
         return (locks, from.Byte() == 0);
     }
 
-    private static FieldWriter NewQuery(LockQueryKind question) =>
-        new FieldWriter().Byte(LockCommand.Kind).Byte((byte)question);
+    private static FieldWriter NewQuery(LockQueryKind kind) =>
+        new FieldWriter().Byte(LockCommand.Kind).Byte((byte)kind);
 
     private static void WriteGrants(LockTable table, ulong id, long since, FieldWriter to)
     {
-        // An unknown owner gets an empty result. Its next renewal reports the expiry.
+        // An unknown owner gets an empty result, and learns of the expiry from the next renewal.
         if (table.Owners.TryGetValue(id, out LockOwner? owner) && owner.LastGrant > since)
         {
             foreach (LockRequest request in owner.Requests.Values.Where(request => request.Fence > since))
@@ -151,7 +151,7 @@ internal static class LockQueries
         {
             if (to.Length > ListBytesMax)
             {
-                // Zero ends the list, and the following one means that more pages exist.
+                // The byte 0 ends the list, and the byte 1 after it means that more pages exist.
                 to.Byte(0).Byte(1);
                 return;
             }

@@ -2,13 +2,13 @@ namespace Graft.Coordination;
 
 /// <summary>The state machine's response to a lock command.</summary>
 /// <param name="Outcome">The outcome.</param>
-/// <param name="Owner">For an opened session, its owner ID.</param>
-/// <param name="Fence">For a granted request, its fencing token.</param>
-/// <param name="Place">For a granted request, its slot.</param>
+/// <param name="Owner">The owner ID of an opened session.</param>
+/// <param name="Fence">The fencing token of a granted request.</param>
+/// <param name="Place">The slot of a granted request.</param>
 /// <param name="Holder">
-/// For a lock held by others, the name of its longest-standing holder. Null if there is none.
+/// For a lock held by others, the name of the longest-standing holder. Null if there is none.
 /// </param>
-/// <param name="Since">When that holder acquired it, in ticks of log time.</param>
+/// <param name="Since">When that holder acquired the lock, in ticks of log time.</param>
 internal readonly record struct LockResponse(
     LockOutcome Outcome,
     ulong Owner = 0,
@@ -38,9 +38,9 @@ internal readonly record struct LockResponse(
     }
 
     /// <summary>Decodes a response, ignoring any trailing fields that this version doesn't know.</summary>
-    internal static LockResponse Read(ReadOnlySpan<byte> answer)
+    internal static LockResponse Read(ReadOnlySpan<byte> response)
     {
-        var from = new FieldReader(answer);
+        var from = new FieldReader(response);
         var outcome = (LockOutcome)from.Byte();
         return outcome switch
         {

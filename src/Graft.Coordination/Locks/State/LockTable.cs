@@ -3,13 +3,13 @@ namespace Graft.Coordination;
 /// <summary>The deterministic table of lock holders and waiters.</summary>
 /// <remarks>
 /// <para>
-/// It has no clock. A session expires only through a command that names its last known entry (<see cref="Expire"/>),
-/// and the sender of that command measures the lease.
+/// The table has no clock. A session expires only through a command that specifies the session's last known log index
+/// (<see cref="Expire"/>), and the sender of that command measures the lease.
 /// </para>
 /// <para>
-/// Each command of an owner names the log index of its last acknowledged command. If the table knows only an earlier
-/// one, the cluster was recovered from a replica that lacked the later entries. Others may have been granted the
-/// owner's locks, so its session is ended.
+/// Each command carries the log index of the owner's last acknowledged command. If the table has recorded only an
+/// earlier index, the cluster was recovered from a replica that lacked the later entries. The owner's locks may have
+/// been granted to others, so the session is ended.
 /// </para>
 /// </remarks>
 internal sealed class LockTable
@@ -36,42 +36,42 @@ internal sealed class LockTable
     /// <summary>Opens a session, which holds nothing yet.</summary>
     /// <param name="name">The display name.</param>
     /// <param name="lease">The lease duration.</param>
-    /// <param name="chance">
-    /// A random value that is the same on every node. It becomes the owner ID, so that IDs from before a recovery are
-    /// not reused.
+    /// <param name="seed">
+    /// A random value that is the same on every node. Used as the owner ID, so that IDs from before a recovery are not
+    /// reused.
     /// </param>
     /// <param name="at">The command's context.</param>
     /// <returns>The owner, or null if the session limit is reached.</returns>
-    internal LockOwner? Open(string name, TimeSpan lease, ulong chance, in LockApplyContext at)
+    internal LockOwner? Open(string name, TimeSpan lease, ulong seed, in LockApplyContext at)
     {
         if (_owners.Count >= LockLimits.OwnersMax)
         {
             return null;
         }
 
-        while (chance == 0 || _owners.ContainsKey(chance))
+        while (seed == 0 || _owners.ContainsKey(seed))
         {
-            chance = unchecked(chance + 1);
+            seed = unchecked(seed + 1);
         }
 
-        var owner = new LockOwner(chance, name, lease) { HeardAt = at.Index };
-        _owners.Add(chance, owner);
+        var owner = new LockOwner(seed, name, lease) { HeardAt = at.Index };
+        _owners.Add(seed, owner);
         return owner;
     }
 
-    /// <summary>Records a command from an owner, which renews its lease.</summary>
+    /// <summary>Records a command from an owner, which renews the lease.</summary>
     /// <param name="id">The owner ID.</param>
-    /// <param name="answered">The log index of its last acknowledged command.</param>
+    /// <param name="acknowledgedIndex">The log index of the owner's last acknowledged command.</param>
     /// <param name="at">The command's context.</param>
-    /// <returns>The owner, or null if its session has ended.</returns>
-    internal LockOwner? Touch(ulong id, ulong answered, in LockApplyContext at)
+    /// <returns>The owner, or null if the session has ended.</returns>
+    internal LockOwner? Touch(ulong id, ulong acknowledgedIndex, in LockApplyContext at)
     {
         if (!_owners.TryGetValue(id, out LockOwner? owner))
         {
             return null;
         }
 
-        if (owner.HeardAt < answered)
+        if (owner.HeardAt < acknowledgedIndex)
         {
             End(owner, at);
             return null;
@@ -129,7 +129,7 @@ internal sealed class LockTable
     /// Whether the outcome of an earlier command for this request is unknown. If that command arrives later, it is
     /// ignored.
     /// </param>
-    /// <param name="keepsHeld">Whether to cancel only a wait, and keep the lock if it has already been granted.</param>
+    /// <param name="keepsHeld">Whether to cancel only a wait, and keep a lock that has already been granted.</param>
     /// <param name="at">The command's context.</param>
     internal LockOutcome Release(
         LockOwner owner,
@@ -162,7 +162,7 @@ internal sealed class LockTable
     /// <summary>Closes a session and releases all its locks.</summary>
     internal void Close(LockOwner owner, in LockApplyContext at) => End(owner, at);
 
-    /// <summary>Expires a session, unless it has sent a command after the given entry.</summary>
+    /// <summary>Expires a session, unless the owner has sent a command after the given log index.</summary>
     internal void Expire(ulong id, ulong heardAt, in LockApplyContext at)
     {
         if (_owners.TryGetValue(id, out LockOwner? owner) && owner.HeardAt == heardAt)
@@ -179,7 +179,8 @@ internal sealed class LockTable
 
     private void End(LockOwner owner, in LockApplyContext at)
     {
-        // Remove the owner's waiting requests first, so that it can't be granted a lock that it is releasing.
+        // Remove all of the owner's requests before granting, waiting ones first, so that the owner can't be granted a
+        // lock that it is releasing.
         _owners.Remove(owner.Id);
         LockRequest[] requests = [.. owner.Requests.Values.OrderBy(static request => request.IsHeld)];
         foreach (LockRequest request in requests)

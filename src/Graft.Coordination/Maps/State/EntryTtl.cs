@@ -37,7 +37,8 @@ internal sealed record MapExpiry(long At, long Until, long Sliding, long Used)
     internal static long Add(long time, long span) => span > Never - time ? Never : time + span;
 
     /// <summary>
-    /// Returns the expiration after an access <paramref name="age"/> ticks ago, or null if it is unchanged.
+    /// Returns the expiration after an access <paramref name="age"/> ticks ago, or null if the access doesn't extend
+    /// the expiration.
     /// </summary>
     internal MapExpiry? Refresh(long now, long age, long version)
     {

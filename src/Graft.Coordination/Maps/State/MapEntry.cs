@@ -6,7 +6,7 @@ internal sealed class MapEntry
     /// <summary>The approximate memory overhead of an entry in bytes, in addition to its key and value.</summary>
     internal const int Overhead = 128;
 
-    // The key followed by the value, to save one allocation.
+    // The key and the value share one array, to save an allocation.
     private readonly byte[] _content;
     private readonly int _keyLength;
 

@@ -1,7 +1,7 @@
 namespace Graft.Coordination;
 
 /// <summary>
-/// The recent changes of a map, kept for watchers. Not part of the replicated state: it is empty after a snapshot is
+/// The recent changes of a map, kept for watchers. The history is not replicated, and is empty after a snapshot is
 /// loaded.
 /// </summary>
 internal sealed class MapHistory(long from)

@@ -1,6 +1,8 @@
 namespace Graft.Coordination;
 
-/// <summary>The state of all maps in the cluster, which back the dictionaries, caches, keys and settings.</summary>
+/// <summary>
+/// The state of all maps in the cluster, which back the dictionaries, caches, data protection keys and settings.
+/// </summary>
 internal sealed class MapPart : ICoordinationPart
 {
     internal const byte KindOfMaps = 2;
@@ -12,7 +14,8 @@ internal sealed class MapPart : ICoordinationPart
     internal const int RemovalsMax = 1000;
 
     /// <summary>
-    /// The maximum number of evictions per write. Enough of the smallest entries to make space for the largest value.
+    /// The maximum number of evictions per write. Evicting this many of the smallest entries frees enough space for the
+    /// largest value.
     /// </summary>
     private const int EvictionsMax = 10_000;
 
@@ -26,7 +29,7 @@ internal sealed class MapPart : ICoordinationPart
     private long _now;
     private long _last;
 
-    // For maps that don't exist here, changes up to this version are unknown. Not part of the replicated state.
+    // For maps that don't exist on this node, changes up to this version are unknown. Not part of the replicated state.
     private long _forgotten;
 
     public byte Kind => KindOfMaps;
@@ -98,7 +101,8 @@ internal sealed class MapPart : ICoordinationPart
         if (format != Format)
         {
             throw new InvalidDataException(
-                $"This snapshot has maps in format {format}, and this program reads format {Format}: update it."
+                $"The snapshot stores maps in format version {format}, but this node supports only version "
+                    + $"{Format}. Upgrade this node."
             );
         }
 
@@ -143,8 +147,8 @@ internal sealed class MapPart : ICoordinationPart
         return new MapEntry(key, value, version, expiry);
     }
 
-    private static ReadOnlyMemory<byte> Full(MapLimit what, long limit) =>
-        new FieldWriter(12).Byte((byte)MapResponse.Full).Byte((byte)what).Number(limit).Written;
+    private static ReadOnlyMemory<byte> Full(MapLimit kind, long limit) =>
+        new FieldWriter(12).Byte((byte)MapResponse.Full).Byte((byte)kind).Number(limit).Written;
 
     private ReadOnlyMemory<byte> Done(int found) =>
         new FieldWriter(16).Byte((byte)MapResponse.Done).Number(_last).Number(found).Written;
@@ -158,9 +162,9 @@ internal sealed class MapPart : ICoordinationPart
         MapState map = _maps.GetValueOrDefault(name) ?? new MapState(name, _forgotten);
 
         // Validate the whole command before changing anything.
-        if (Validate(steps, count, map, limits) is { } refused)
+        if (Validate(steps, count, map, limits) is { } rejection)
         {
-            return refused;
+            return rejection;
         }
 
         if (!_maps.ContainsKey(name) && _maps.Count >= MapsMax && !DropEmptyMap())
@@ -170,10 +174,10 @@ internal sealed class MapPart : ICoordinationPart
 
         _maps.TryAdd(name, map);
         int found = 0;
-        var again = new FieldReader(steps);
+        var stepReader = new FieldReader(steps);
         for (int i = 0; i < count; i++)
         {
-            var step = new MapStep(ref again);
+            var step = new MapStep(ref stepReader);
             MapEntry? before = map.Find(step.Key);
             found += before?.IsExpired(_now) == false ? 1 : 0;
             if (step.Form == MapChangeForm.Set)
@@ -234,8 +238,8 @@ internal sealed class MapPart : ICoordinationPart
             }
         }
 
-        // A write that shrinks the map is accepted even if it is over its limit. Don't use a conditional expression
-        // here: it would convert null to an empty response.
+        // A write that shrinks the map is accepted even if the map stays over the limit. Don't return from a
+        // conditional expression here, because null would be converted to an empty response.
         if (limits.Evicts ? added > limits.Bytes : bytes > Math.Max(limits.Bytes, map.Bytes))
         {
             return Full(MapLimit.Bytes, limits.Bytes);
@@ -318,7 +322,7 @@ internal readonly ref struct MapStep
             case MapChangeForm.Remove or MapChangeForm.Check:
                 break;
             default:
-                throw new InvalidDataException($"{Form} is no change that this version knows.");
+                throw new InvalidDataException($"Unknown map operation: {Form}.");
         }
     }
 
@@ -326,7 +330,9 @@ internal readonly ref struct MapStep
 
     internal ReadOnlySpan<byte> Key { get; }
 
-    /// <summary>The version that the entry must have, zero if it must not exist, or null for no condition.</summary>
+    /// <summary>
+    /// The version that the entry must have, zero if the entry must not exist, or null for no condition.
+    /// </summary>
     internal long? Expected { get; }
 
     internal ReadOnlySpan<byte> Value { get; }

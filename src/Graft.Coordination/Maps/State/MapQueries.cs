@@ -8,7 +8,7 @@ internal static class MapQueries
         End = 0,
         More = 2;
 
-    /// <summary>A response with several entries ends once it exceeds this size.</summary>
+    /// <summary>A page ends after the entry that takes the response over this size.</summary>
     internal const int PageBytes = 256 << 10;
 
     internal static ReadOnlyMemory<byte> Get(string map, string key) => Begin(MapQueryKind.Get, map).Text(key).Written;
@@ -41,7 +41,7 @@ internal static class MapQueries
             MapQueryKind.Count => new FieldWriter(10).Number(CountOf(map, reader.Bytes())).Written,
             MapQueryKind.Changes => ExecuteChanges(map, reader.Bytes(), reader.Number(), last, forgotten),
             _ => throw new InvalidDataException(
-                $"This node's program doesn't know question {(byte)kind} about dictionaries: update it."
+                $"This node doesn't support dictionary queries of kind {(byte)kind}. Upgrade this node."
             ),
         };
     }
@@ -56,9 +56,9 @@ internal static class MapQueries
             return new byte[] { End };
         }
 
-        var answer = new FieldWriter(entry.Value.Length + 48);
-        WriteEntry(answer.Byte(Next), entry);
-        return answer.Written;
+        var response = new FieldWriter(entry.Value.Length + 48);
+        WriteEntry(response.Byte(Next), entry);
+        return response.Written;
     }
 
     private static ReadOnlyMemory<byte> ExecuteList(
@@ -69,10 +69,10 @@ internal static class MapQueries
         long last
     )
     {
-        FieldWriter answer = new FieldWriter(1024).Number(last);
+        FieldWriter response = new FieldWriter(1024).Number(last);
         if (map is null)
         {
-            return answer.Byte(End).Written;
+            return response.Byte(End).Written;
         }
 
         // Appending a zero byte gives the smallest possible key after the given one.
@@ -85,18 +85,19 @@ internal static class MapQueries
                 continue;
             }
 
-            if (answer.Length > PageBytes)
+            if (response.Length > PageBytes)
             {
-                return answer.Byte(More).Written;
+                return response.Byte(More).Written;
             }
 
-            WriteEntry(answer.Byte(Next).Bytes(map[position].Key), map[position]);
+            WriteEntry(response.Byte(Next).Bytes(map[position].Key), map[position]);
         }
 
-        return answer.Byte(End).Written;
+        return response.Byte(End).Written;
     }
 
-    // The count includes expired entries that haven't been removed yet. Those exist only when thousands expire at once.
+    // The count includes expired entries that haven't been removed yet, which happens only when thousands expire at
+    // once.
     private static long CountOf(MapState? map, ReadOnlySpan<byte> prefix)
     {
         if (map is null || prefix.IsEmpty)
@@ -119,42 +120,42 @@ internal static class MapQueries
     )
     {
         bool isWhole = after <= last && after >= (map?.History.From ?? forgotten);
-        var answer = new FieldWriter(256);
-        answer.Byte(isWhole ? Next : End);
+        var response = new FieldWriter(256);
+        response.Byte(isWhole ? Next : End);
         if (!isWhole)
         {
-            return answer.Written;
+            return response.Written;
         }
 
         // Never split the changes of one command across pages.
-        long told = after;
+        long lastVersion = after;
         foreach (MapChange change in map?.History.After(after) ?? [])
         {
-            if (answer.Length > PageBytes && change.Version != told)
+            if (response.Length > PageBytes && change.Version != lastVersion)
             {
-                return answer.Byte(More).Number(told).Written;
+                return response.Byte(More).Number(lastVersion).Written;
             }
 
-            told = change.Version;
+            lastVersion = change.Version;
             if (change.Entry.Key.StartsWith(prefix))
             {
-                answer.Byte(Next).Byte((byte)change.Kind).Number(change.Version).Bytes(change.Entry.Key);
-                WriteEntry(answer, change.Entry);
+                response.Byte(Next).Byte((byte)change.Kind).Number(change.Version).Bytes(change.Entry.Key);
+                WriteEntry(response, change.Entry);
             }
         }
 
-        return answer.Byte(End).Number(last).Written;
+        return response.Byte(End).Number(last).Written;
     }
 
-    private static void WriteEntry(FieldWriter answer, MapEntry entry) =>
-        answer
+    private static void WriteEntry(FieldWriter response, MapEntry entry) =>
+        response
             .Number(entry.Version)
             .Number(entry.Expiry?.At ?? MapExpiry.Never)
             .Number(entry.Expiry?.Sliding ?? 0)
             .Bytes(entry.Value);
 }
 
-/// <summary>The kind of a map query. It is the byte after the part's kind.</summary>
+/// <summary>The kind of a map query, encoded in the byte after the part's kind.</summary>
 internal enum MapQueryKind : byte
 {
     Get = 0,

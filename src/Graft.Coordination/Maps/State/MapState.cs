@@ -5,8 +5,8 @@ namespace Graft.Coordination;
 /// <summary>One map, with its entries sorted by key.</summary>
 internal sealed class MapState(string name, long from)
 {
-    // A capture must freeze every tree node changed since the last one. Capturing after this many changes keeps that
-    // quick.
+    // A capture must freeze every tree node that changed since the previous capture. Capturing after this many changes
+    // keeps each capture quick.
     private const int ChangesMax = 4096;
 
     private readonly ImmutableSortedSet<MapEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(MapOrder.Key);
@@ -26,7 +26,7 @@ internal sealed class MapState(string name, long from)
 
     internal MapEntry this[int position] => _entries[position];
 
-    /// <summary>Returns the entry with this key, even if it has expired but not been removed yet.</summary>
+    /// <summary>Returns the entry with this key, including an expired entry that has not been removed yet.</summary>
     internal MapEntry? Find(ReadOnlySpan<byte> key) =>
         _entries.TryGetValue(new MapEntry(key, default, 0, null), out MapEntry found) ? found : null;
 

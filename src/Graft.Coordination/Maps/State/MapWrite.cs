@@ -12,14 +12,14 @@ internal sealed class MapWrite
 
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="life">The time to live.</param>
+    /// <param name="ttl">The time to live.</param>
     /// <param name="version">
-    /// The version that the entry must have, zero if it must not exist, or null for no condition.
+    /// The version that the entry must have, zero if the entry must not exist, or null for no condition.
     /// </param>
-    internal void Set(string key, ReadOnlySpan<byte> value, EntryTtl life, long? version)
+    internal void Set(string key, ReadOnlySpan<byte> value, EntryTtl ttl, long? version)
     {
         Begin(MapChangeForm.Set, key, version);
-        _changes.Bytes(value).Number(life.After).Number(life.Until).Number(life.Sliding);
+        _changes.Bytes(value).Number(ttl.After).Number(ttl.Until).Number(ttl.Sliding);
     }
 
     internal void Remove(string key, long? version) => Begin(MapChangeForm.Remove, key, version);
@@ -79,7 +79,7 @@ internal static class MapRefresh
     }
 }
 
-/// <summary>The kind of a map command. It is the byte after the part's kind.</summary>
+/// <summary>The kind of a map command, encoded in the byte after the part's kind.</summary>
 internal enum MapCommandKind : byte
 {
     /// <summary>Applies changes to one map atomically.</summary>
@@ -92,7 +92,7 @@ internal enum MapCommandKind : byte
 /// <summary>The first byte of the response to a map command.</summary>
 internal enum MapResponse : byte
 {
-    /// <summary>Success. Followed by the command's version and the number of its keys that already existed.</summary>
+    /// <summary>Success. Followed by the command's version and the number of keys that already existed.</summary>
     Done = 0,
 
     /// <summary>
@@ -125,8 +125,8 @@ internal enum MapLimit : byte
 internal readonly record struct MapLimits(long Entries, long Bytes, bool Evicts);
 
 /// <summary>
-/// The operation on a key. The numeric values are stored in commands. A new one needs a new command kind, so that older
-/// versions halt at it (<see cref="ICoordinationPart.Knows"/>).
+/// The operation on a key. The numeric values are stored in commands. A new operation needs a new command kind, so that
+/// older versions halt at such a command (<see cref="ICoordinationPart.Knows"/>).
 /// </summary>
 internal enum MapChangeForm : byte
 {

@@ -1,17 +1,17 @@
 namespace Graft.Coordination;
 
 /// <summary>The replicated state of a job.</summary>
-/// <param name="Times">The schedule, as text. Changing it restarts the schedule.</param>
+/// <param name="Times">The schedule, as text. A different text restarts the schedule.</param>
 /// <param name="Since">
 /// The log time at which this schedule was registered. Earlier occurrences don't count as missed.
 /// </param>
 /// <param name="Due">The scheduled time of the last run; the default value before the first.</param>
 /// <param name="Missed">The number of missed occurrences that the last run also covered.</param>
 /// <param name="Fence">The fencing token of the last run.</param>
-/// <param name="Began">The log time at which it started.</param>
-/// <param name="Ended">The log time at which it finished, or null while it is running.</param>
-/// <param name="Failure">The error of the last finished run, or null if it succeeded.</param>
-/// <param name="Node">The node on which it ran.</param>
+/// <param name="Began">The log time at which the last run started.</param>
+/// <param name="Ended">The log time at which the last run finished, or null while the run is in progress.</param>
+/// <param name="Failure">The error of the last finished run, or null if that run succeeded.</param>
+/// <param name="Node">The node that executed the last run.</param>
 internal sealed record JobState(
     string Times,
     DateTimeOffset Since,

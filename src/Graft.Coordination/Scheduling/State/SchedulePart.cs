@@ -23,16 +23,16 @@ internal sealed class SchedulePart : ICoordinationPart
     public DateTimeOffset? NextDeadline => null;
 
     /// <summary>Decodes the response to a command: the job's state, or null if the command was rejected.</summary>
-    internal static JobState? ReadResponse(ReadOnlyMemory<byte> answer)
+    internal static JobState? ReadResponse(ReadOnlyMemory<byte> response)
     {
-        var from = new FieldReader(answer.Span);
+        var from = new FieldReader(response.Span);
         return from.Flag() ? JobState.Read(ref from) : null;
     }
 
     /// <summary>Decodes the response to a query: all jobs.</summary>
-    internal static List<(string Job, JobState State)> ReadJobs(ReadOnlyMemory<byte> answer)
+    internal static List<(string Job, JobState State)> ReadJobs(ReadOnlyMemory<byte> response)
     {
-        var from = new FieldReader(answer.Span);
+        var from = new FieldReader(response.Span);
         List<(string, JobState)> jobs = [];
         while (!from.IsAtEnd)
         {
@@ -48,28 +48,28 @@ internal sealed class SchedulePart : ICoordinationPart
 
     public ReadOnlyMemory<byte> Apply(ReadOnlySpan<byte> command, AppliedAt at, FencingNumber fence)
     {
-        ScheduleCommand said = ScheduleCommand.TryRead(command)!;
-        if (said.Term < _term || Change(said, at.Time, fence) is not { } job)
+        ScheduleCommand parsed = ScheduleCommand.TryRead(command)!;
+        if (parsed.Term < _term || Change(parsed, at.Time, fence) is not { } job)
         {
             return new FieldWriter(1).Flag(false).Written;
         }
 
-        _term = said.Term;
-        _jobs = _jobs.SetItem(said.Job, job);
-        FieldWriter answer = new FieldWriter(128).Flag(true);
-        job.Write(answer);
-        return answer.Written;
+        _term = parsed.Term;
+        _jobs = _jobs.SetItem(parsed.Job, job);
+        FieldWriter response = new FieldWriter(128).Flag(true);
+        job.Write(response);
+        return response.Written;
     }
 
     public ReadOnlyMemory<byte> Query(ReadOnlySpan<byte> query)
     {
-        var answer = new FieldWriter(1024);
+        var response = new FieldWriter(1024);
         foreach ((string name, JobState job) in _jobs)
         {
-            job.Write(answer.Text(name));
+            job.Write(response.Text(name));
         }
 
-        return answer.Written;
+        return response.Written;
     }
 
     public Action<BinaryWriter> Capture()
@@ -96,7 +96,8 @@ internal sealed class SchedulePart : ICoordinationPart
         if (version != Version)
         {
             throw new InvalidDataException(
-                $"The state of the schedule has version {version}, and this program knows {Version}: update it."
+                $"The snapshot stores scheduled jobs in format version {version}, but this node supports only "
+                    + $"version {Version}. Upgrade this node."
             );
         }
 
@@ -113,13 +114,13 @@ internal sealed class SchedulePart : ICoordinationPart
 
     // Returns null if the command is rejected. Commands are idempotent, except that a repeated start gets a new fencing
     // token.
-    private JobState? Change(ScheduleCommand said, DateTimeOffset now, FencingNumber fence)
+    private JobState? Change(ScheduleCommand command, DateTimeOffset now, FencingNumber fence)
     {
-        JobState? job = _jobs.GetValueOrDefault(said.Job);
-        return said.Step switch
+        JobState? job = _jobs.GetValueOrDefault(command.Job);
+        return command.Step switch
         {
             ScheduleStep.Defined when job is null => new JobState(
-                said.Text,
+                command.Text,
                 now,
                 default,
                 0,
@@ -129,21 +130,21 @@ internal sealed class SchedulePart : ICoordinationPart
                 null,
                 0
             ),
-            ScheduleStep.Defined => job!.Times == said.Text ? job : job with { Times = said.Text, Since = now },
+            ScheduleStep.Defined => job!.Times == command.Text ? job : job with { Times = command.Text, Since = now },
             _ when job is null => null,
             ScheduleStep.Began => job with
             {
-                Due = said.Due,
-                Missed = said.Missed,
+                Due = command.Due,
+                Missed = command.Missed,
                 Fence = fence,
                 Began = now,
                 Ended = null,
-                Node = said.Node,
+                Node = command.Node,
             },
             ScheduleStep.Ended when job.IsRunning => job with
             {
                 Ended = now,
-                Failure = said.Text.Length > 0 ? said.Text : null,
+                Failure = command.Text.Length > 0 ? command.Text : null,
             },
             ScheduleStep.Ended => job,
             _ => null,

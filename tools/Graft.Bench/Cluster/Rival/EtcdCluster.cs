@@ -123,8 +123,12 @@ internal sealed class EtcdCluster : IMeasuredCluster
     {
         for (int attempt = 0; attempt < 300; attempt++)
         {
-            StatusResponse?[] statuses = await Task.WhenAll(_members.Select(member => StatusAsync(member, cancellation)));
-            int leader = Array.FindIndex(statuses, status => status is not null && status.Leader == status.Header.MemberId);
+            StatusResponse?[] statuses = await Task.WhenAll(
+                _members.Select(member => StatusAsync(member, cancellation))
+            );
+            int leader = Array.FindIndex(statuses, status =>
+                status is not null && status.Leader == status.Header.MemberId
+            );
             if (leader >= 0 && Array.TrueForAll(statuses, status => status?.Leader == statuses[leader]!.Leader))
             {
                 return leader;

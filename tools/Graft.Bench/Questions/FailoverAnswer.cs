@@ -58,7 +58,8 @@ internal static class FailoverAnswer
 
             return new Answer(
                 $"Three nodes with default options, six clients that write without pause: the longest time between two "
-                    + $"confirmed writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms at least before it stands "
+                    + $"confirmed writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms at least "
+                    + "before it stands "
                     + "for election.",
                 ["the leader", "median ms", "least", "most"],
                 [

@@ -4,35 +4,35 @@ using Graft.Sqlite;
 namespace Graft.Data;
 
 /// <summary>Helpers for the stream of chunks of a large response.</summary>
-internal static class AnswerPieces
+internal static class ResponseChunks
 {
     /// <summary>
     /// Forwards the chunks. If the stream fails, invokes a callback before the reader sees the exception.
     /// </summary>
-    /// <param name="pieces">The chunks.</param>
-    /// <param name="lost">Receives the failure. May throw a more specific exception.</param>
+    /// <param name="chunks">The chunks.</param>
+    /// <param name="onFailure">Receives the failure. May throw a more specific exception.</param>
     /// <param name="cancellation">Cancels the wait for a chunk.</param>
     internal static async IAsyncEnumerable<SqlAnswer> OnFailureAsync(
-        IAsyncEnumerable<SqlAnswer> pieces,
-        Func<GraftException, Task> lost,
+        IAsyncEnumerable<SqlAnswer> chunks,
+        Func<GraftException, Task> onFailure,
         [EnumeratorCancellation] CancellationToken cancellation = default
     )
     {
-        await using IAsyncEnumerator<SqlAnswer> each = pieces.GetAsyncEnumerator(cancellation);
+        await using IAsyncEnumerator<SqlAnswer> enumerator = chunks.GetAsyncEnumerator(cancellation);
         while (await MoveNextAsync())
         {
-            yield return each.Current;
+            yield return enumerator.Current;
         }
 
         async ValueTask<bool> MoveNextAsync()
         {
             try
             {
-                return await each.MoveNextAsync();
+                return await enumerator.MoveNextAsync();
             }
-            catch (GraftException why)
+            catch (GraftException exception)
             {
-                await lost(why);
+                await onFailure(exception);
                 throw;
             }
         }

@@ -43,7 +43,8 @@ internal static class SqlAnswer
 
         return new Answer(
             $"Three `graft start`, medians of {Rounds} rounds of {Seconds} s in turns. A transaction begins, reads a "
-                + "row, writes it, and commits: four requests. The SQLite file has the same statements, and flushes too.",
+                + "row, writes it, and commits: four requests. The SQLite file has the same statements, "
+                + "and flushes too.",
             ["what", "clients", "Graft/s", "p50, p99 ms", "beside", "per second", "p50, p99 ms", "Graft is"],
             rows,
             picture

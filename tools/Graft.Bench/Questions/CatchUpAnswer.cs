@@ -36,7 +36,8 @@ internal static class CatchUpAnswer
             double snapshot = await MeasureAsync(Path.Join(root, "snapshot"), ["--trailing", "1"], stop);
             return new Answer(
                 $"A second node joins one with {Figure.Rate(Values)} values of {Figure.Rate(Size)} bytes in memory. "
-                    + "The time that it takes without data isn't counted. The limit writes and flushes 1 MiB at a time.",
+                    + "The time that it takes without data isn't counted. "
+                    + "The limit writes and flushes 1 MiB at a time.",
                 ["way", "MB/s", "of the limit"],
                 [
                     ["snapshot", Figure.Rate(snapshot), Share(snapshot)],

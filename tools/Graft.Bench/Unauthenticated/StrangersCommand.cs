@@ -119,8 +119,12 @@ internal static class StrangersCommand
         await over.CancelAsync();
         await Task.WhenAll(visiting);
         double ratio = Median.Of(beside.Zip(alone, static (with, without) => with / without));
-        Console.WriteLine($"write latency: {Median.Of(alone):0.00} ms alone, {Median.Of(beside):0.00} ms with unauthenticated clients");
-        Console.WriteLine($"{Strangers} unauthenticated clients connected {all.Sum(static stranger => stranger.Visits)} times");
+        Console.WriteLine(
+            $"write latency: {Median.Of(alone):0.00} ms alone, {Median.Of(beside):0.00} ms with unauthenticated clients"
+        );
+        Console.WriteLine(
+            $"{Strangers} unauthenticated clients connected {all.Sum(static stranger => stranger.Visits)} times"
+        );
         Console.WriteLine($"latency change: {ratio - 1:+0 %;-0 %} (median of {pairs} pairs), no errors");
         return BenchCommand.Success;
     }
