@@ -65,12 +65,22 @@ internal static class ClusterTimeZone
 
         TimeSpan ahead = zone.OffsetAt(run.Terminal.Time.GetUtcNow());
         string now = $"{(ahead < TimeSpan.Zero ? '-' : '+')}{ahead:hh\\:mm}";
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TimeZoneChanged", json =>
+        if (run.IsJson)
+        {
+            await run.Terminal.Out.WriteAsync(JsonText.OfKind("TimeZoneChanged", json =>
                 {
                     json.WriteString("timeZone", zone.Name);
                     json.WriteString("offset", now);
                     json.WriteString("before", before);
-                }) : $"time zone: {zone.Name}, now UTC{now} (before: {before})\nstored values are not changed\n");
+                }));
+        }
+        else
+        {
+            await run.Terminal.Out.WriteAsync(
+                $"time zone: {zone.Name}, now UTC{now} (before: {before})\nstored values are not changed\n"
+            );
+        }
+
         return 0;
     }
 

@@ -53,11 +53,19 @@ internal static class DropTableCascade
         string effect = isOn
             ? "while foreign keys are on, DROP TABLE deletes or changes the rows that reference the table"
             : "DROP TABLE leaves the rows of other tables unchanged";
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("DropTableCascadeChanged", json =>
+        if (run.IsJson)
+        {
+            await run.Terminal.Out.WriteAsync(JsonText.OfKind("DropTableCascadeChanged", json =>
                 {
                     json.WriteBoolean("dropTableCascade", isOn);
                     json.WriteBoolean("before", before);
-                }) : $"{Key}: {value} (before: {(before ? "on" : "off")})\n{effect}\n");
+                }));
+        }
+        else
+        {
+            await run.Terminal.Out.WriteAsync($"{Key}: {value} (before: {(before ? "on" : "off")})\n{effect}\n");
+        }
+
         return 0;
     }
 }

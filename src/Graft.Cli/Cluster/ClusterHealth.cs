@@ -82,7 +82,8 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
 
     public override string ToString() =>
         $"{Word}  {Up}/{Words.Count(Voters, "voter")} up, "
-        + $"{(Word is "HEALTHY" or "DEGRADED" ? $"tolerates {Words.Count(CanLose, "failure")}" : $"{Needed} needed")}{Trouble}";
+        + (Word is "HEALTHY" or "DEGRADED" ? $"tolerates {Words.Count(CanLose, "failure")}" : $"{Needed} needed")
+        + Trouble;
 
     /// <summary>A status line suffix with the <see cref="Troubled"/> count, or empty if the count is zero.</summary>
     internal string Trouble => Troubled == 0 ? "" : $", {Troubled} reporting errors";

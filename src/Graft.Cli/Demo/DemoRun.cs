@@ -11,6 +11,9 @@ namespace Graft.Cli;
 /// <summary>Runs the interactive demo on a temporary local cluster.</summary>
 internal sealed class DemoRun : IAsyncDisposable
 {
+    private const string SampleQuery =
+        "SELECT name, count(*) AS orders FROM users JOIN orders ON user_id = users.id GROUP BY name";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(400);
 
@@ -245,7 +248,7 @@ internal sealed class DemoRun : IAsyncDisposable
                 + $"""
 
                   See it      http://{_nodes[0].Address}/ui/
-                  Ask it      {_run.Terminal.Name} query "SELECT name, count(*) AS orders FROM users JOIN orders ON user_id = users.id GROUP BY name" -c {all}
+                  Ask it      {_run.Terminal.Name} query "{SampleQuery}" -c {all}
                   Change it   {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
                   Watch it    {_run.Terminal.Name} status --watch -c {all}
                   Break it    press k to crash the leader, h to heal, w to start a write load,
@@ -259,11 +262,19 @@ internal sealed class DemoRun : IAsyncDisposable
     private void PrintEvent(string line)
     {
         DateTimeOffset now = _run.Terminal.Time.GetLocalNow();
-        Print(_run.IsJson ? JsonText.OfKind("DemoEvent", json =>
-                {
-                    json.WriteString("at", now.UtcDateTime);
-                    json.WriteString("text", line);
-                }) : string.Create(CultureInfo.InvariantCulture, $"{now:HH:mm:ss}  {line}\n"), _run.IsJson);
+        if (_run.IsJson)
+        {
+            string document = JsonText.OfKind("DemoEvent", json =>
+            {
+                json.WriteString("at", now.UtcDateTime);
+                json.WriteString("text", line);
+            });
+            Print(document, isJson: true);
+        }
+        else
+        {
+            Print(string.Create(CultureInfo.InvariantCulture, $"{now:HH:mm:ss}  {line}\n"));
+        }
     }
 
     // The write load reports from another thread.

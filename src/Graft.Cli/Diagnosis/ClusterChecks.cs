@@ -210,7 +210,7 @@ internal static class ClusterChecks
             checks.Add(
                 CheckLevel.Warn,
                 "nodes run different versions: "
-                    + $"{string.Join(", ", reports.Select(static each => $"{each.Node} {each.Report.Vitals.Version}"))}",
+                    + string.Join(", ", reports.Select(static each => $"{each.Node} {each.Report.Vitals.Version}")),
                 "this is expected during a rolling upgrade; upgrade the remaining nodes"
             );
         }

@@ -49,7 +49,10 @@ internal sealed class SupportBundle(Redactor redactor)
             all.Select(async node =>
             {
                 string folder =
-                    $"nodes/{node.Name.Replace(':', '-').Replace("[", "", StringComparison.Ordinal).Replace("]", "", StringComparison.Ordinal)}";
+                    "nodes/"
+                    + node.Name.Replace(':', '-')
+                        .Replace("[", "", StringComparison.Ordinal)
+                        .Replace("]", "", StringComparison.Ordinal);
                 foreach (
                     (string path, string file) in new[]
                     {

@@ -29,7 +29,13 @@ internal static class CsvShapeGuess
             0 => all.MaxBy(static each => each.Regular).Shape,
             _ => throw new FormatException(
                 $"the separator is ambiguous, with {fitting.Length} candidates: "
-                    + $"{string.Join(", ", fitting.Select(static each => $"{Words.Count(each.Width, "column")} separated by {each.Shape.Name}"))}; {Advice}"
+                    + string.Join(
+                        ", ",
+                        fitting.Select(static each =>
+                            $"{Words.Count(each.Width, "column")} separated by {each.Shape.Name}"
+                        )
+                    )
+                    + $"; {Advice}"
             ),
         };
     }

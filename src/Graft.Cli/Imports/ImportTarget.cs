@@ -37,7 +37,12 @@ internal sealed class ImportTarget
         IsNew
             ? new SqlStatement(
                 "CREATE TABLE "
-                    + $"{Quoted(Table)}({string.Join(", ", Columns.Select(static column => $"{Quoted(column.Name)} {column.Type}".TrimEnd()))})"
+                    + $"{Quoted(Table)}("
+                    + string.Join(
+                        ", ",
+                        Columns.Select(static column => $"{Quoted(column.Name)} {column.Type}".TrimEnd())
+                    )
+                    + ")"
             )
             : null;
 

@@ -123,7 +123,11 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             : throw new FailureException(
                 new Failure(
                     FailureCode.Sql,
-                    $"{(failure.Item >= 0 && failure.Item < Steps.Count ? $"line {Words.Number(Steps[failure.Item].Line)}: " : "")}{failure.Message}"
+                    (
+                        failure.Item >= 0 && failure.Item < Steps.Count
+                            ? $"line {Words.Number(Steps[failure.Item].Line)}: "
+                            : ""
+                    ) + $"{failure.Message}"
                 )
                 {
                     Outcome = Outcome.NotApplied,

@@ -22,7 +22,8 @@ internal static class HealthFormatter
                 ?
                 [
                     "commit p50 "
-                        + $"{Milliseconds(median)}{(leader.CommitSlow is { } slow ? $", p99 {Milliseconds(slow)}" : "")}",
+                        + $"{Milliseconds(median)}"
+                        + (leader.CommitSlow is { } slow ? $", p99 {Milliseconds(slow)}" : ""),
                 ]
                 : Array.Empty<string>(),
         ];

@@ -136,7 +136,8 @@ internal static class StatusText
 
     private static string Detail(ClusterHealth health) =>
         $"{health.Up}/{Words.Count(health.Voters, "voter")} up, "
-        + $"{(health.IsHealthy ? $"tolerates {Words.Count(health.CanLose, "failure")}" : $"{health.Needed} needed")}{health.Trouble}";
+        + (health.IsHealthy ? $"tolerates {Words.Count(health.CanLose, "failure")}" : $"{health.Needed} needed")
+        + $"{health.Trouble}";
 
     private static string Leader(MembersView view) =>
         view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString();

@@ -206,7 +206,8 @@ internal static class DotCommands
             case ".show":
                 return $"mode {settings.Mode.ToString().ToLowerInvariant()}, nullvalue '{settings.NullText}', "
                     + $"consistency {settings.Consistency}\n"
-                    + $"{string.Join(", ", Switches.Select(each => $"{each.Key[1..]} {OnOff(each.Value.Get(settings))}"))}\n";
+                    + string.Join(", ", Switches.Select(each => $"{each.Key[1..]} {OnOff(each.Value.Get(settings))}"))
+                    + "\n";
             default:
                 string[] near = Suggestions.For(words[0], Names);
                 throw new FailureException(

@@ -43,7 +43,9 @@ internal static class BackupVerb
                 cancellation,
                 run.Typed.GetValue(database)
             );
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Backup", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.Out.WriteAsync(JsonText.OfKind("Backup", json =>
                     {
                         json.WriteString("file", backup.Database.Path);
                         json.WriteNumber("bytes", backup.Database.Bytes);
@@ -52,7 +54,13 @@ internal static class BackupVerb
                         json.WriteString("node", backup.Node.ToString());
                         json.WriteNumber("tables", backup.Database.Tables.Count);
                         json.WriteNumber("rows", backup.Database.Rows);
-                    }) : Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
+                    }));
+            }
+            else
+            {
+                await run.Terminal.Out.WriteAsync(Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
+            }
+
             return 0;
         });
     }

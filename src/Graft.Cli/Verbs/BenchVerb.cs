@@ -89,7 +89,9 @@ internal static class BenchVerb
 
     internal static string Describe(BenchLoad load) =>
         $"{load.Kind}, {Words.Count(load.Clients, "client")}, "
-        + $"{(load.HasTable ? $"{load.RowBytes} B rows, " : "")}{Durations.Format(load.Duration)}{(load.Rate is { } rate ? string.Create(CultureInfo.InvariantCulture, $", {rate:0.###} requests/s") : "")}";
+        + (load.HasTable ? $"{load.RowBytes} B rows, " : "")
+        + $"{Durations.Format(load.Duration)}"
+        + (load.Rate is { } rate ? string.Create(CultureInfo.InvariantCulture, $", {rate:0.###} requests/s") : "");
 
     internal static string Report(BenchTally tally, TimeSpan elapsed)
     {
@@ -114,11 +116,19 @@ internal static class BenchVerb
         string changes = load.HasTable
             ? $"create the table {BenchLoad.Table}, and drop it at the end"
             : "run the statements in the file, and keep their changes";
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("BenchPlan", json =>
+        if (run.IsJson)
+        {
+            await run.Terminal.Out.WriteAsync(JsonText.OfKind("BenchPlan", json =>
                 {
                     json.WriteString("load", Describe(load));
                     json.WriteString("changes", changes);
-                }) : $"{Describe(load)}\nwould {changes}\nnothing was changed\n");
+                }));
+        }
+        else
+        {
+            await run.Terminal.Out.WriteAsync($"{Describe(load)}\nwould {changes}\nnothing was changed\n");
+        }
+
         return 0;
     }
 

@@ -46,7 +46,9 @@ internal static class ConfigVerb
                         .Where(static row => row.Found is not null && !row.Setting.IsSecret)
                         .Select(static row => (row.Setting, row.Found!.Value)),
                 ];
-                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Config", json =>
+                if (run.IsJson)
+                {
+                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("Config", json =>
                         {
                             json.WriteStartObject("settings");
                             foreach ((Setting setting, FoundSetting found) in all)
@@ -55,7 +57,19 @@ internal static class ConfigVerb
                             }
 
                             json.WriteEndObject();
-                        }) : string.Concat(all.Select(static row => $"{row.Setting.Key}: " + $"{ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n")));
+                        }));
+                }
+                else
+                {
+                    await run.Terminal.Out.WriteAsync(
+                        string.Concat(
+                            all.Select(static row =>
+                                $"{row.Setting.Key}: {ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n"
+                            )
+                        )
+                    );
+                }
+
                 if (all.Length == 0)
                 {
                     run.Inform("no settings are configured; run graft config explain to list the defaults");
@@ -147,7 +161,9 @@ internal static class ConfigVerb
                     .. verbs.FilesOf(run, SettingUse.Commands).Select(static path => (path, "commands")),
                     .. verbs.FilesOf(run, SettingUse.Nodes).Select(static path => (path, "start")),
                 ];
-                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("ConfigPaths", json =>
+                if (run.IsJson)
+                {
+                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("ConfigPaths", json =>
                         {
                             json.WriteStartArray("files");
                             foreach ((string path, string use) in all)
@@ -160,7 +176,20 @@ internal static class ConfigVerb
                             }
 
                             json.WriteEndArray();
-                        }) : run.Shape.Of(["for", "file", "state"], all.Select(static row => (IReadOnlyList<string>)[row.For, row.Path, File.Exists(row.Path) ? "read" : "not " + "found"])));
+                        }));
+                }
+                else
+                {
+                    await run.Terminal.Out.WriteAsync(
+                        run.Shape.Of(
+                            ["for", "file", "state"],
+                            all.Select(static row =>
+                                (IReadOnlyList<string>)[row.For, row.Path, File.Exists(row.Path) ? "read" : "not found"]
+                            )
+                        )
+                    );
+                }
+
                 return 0;
             }
         );

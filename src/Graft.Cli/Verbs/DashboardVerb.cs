@@ -38,11 +38,19 @@ internal static class DashboardVerb
                 string? link = isServed ? await FindLinkAsync(run, http, cancellation) : null;
                 string root = $"{(run.Tls is null ? "http" : "https")}://{http.Node}/";
                 string address = $"{root}{Page}{(link is null ? "" : $"#/login?t={link}")}";
-                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Dashboard", json =>
+                if (run.IsJson)
+                {
+                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("Dashboard", json =>
                         {
                             json.WriteString("url", address);
                             json.WriteBoolean("served", isServed);
-                        }) : $"{address}\n");
+                        }));
+                }
+                else
+                {
+                    await run.Terminal.Out.WriteAsync($"{address}\n");
+                }
+
                 if (!isServed)
                 {
                     run.Inform(

@@ -74,12 +74,24 @@ internal static class DoctorVerb
 
             int failures = checks.Count(CheckLevel.Fail);
             int warnings = checks.Count(CheckLevel.Warn);
-            await run.Terminal.ShowAsync(run.IsJson ? JsonText.OfKind("Diagnosis", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.ShowAsync(JsonText.OfKind("Diagnosis", json =>
                     {
                         json.WriteNumber("failures", failures);
                         json.WriteNumber("warnings", warnings);
                         checks.WriteJson(json);
-                    }) : $"{checks}\n" + $"{checks.Count(CheckLevel.Ok)} ok, " + $"{Words.Count(warnings, "warning")}, " + $"{Words.Count(failures, "failure")}\n");
+                    }));
+            }
+            else
+            {
+                await run.Terminal.ShowAsync(
+                    $"{checks}\n"
+                        + $"{checks.Count(CheckLevel.Ok)} ok, {Words.Count(warnings, "warning")}, "
+                        + $"{Words.Count(failures, "failure")}\n"
+                );
+            }
+
             return failures > 0 || (warnings > 0 && run.Typed.GetValue(strict)) ? (int)FailureCode.Findings : 0;
         });
     }

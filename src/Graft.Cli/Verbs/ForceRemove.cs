@@ -172,7 +172,11 @@ internal static class ForceRemove
                         ),
                         .. unknown.Select(static id =>
                             $"{id} is "
-                            + $"{(id.StartsWith('n') ? "either a survivor or not a member" : "not a node ID; use --dry-run to list the IDs")}"
+                            + (
+                                id.StartsWith('n')
+                                    ? "either a survivor or not a member"
+                                    : "not a node ID; use --dry-run to list the IDs"
+                            )
                         ),
                     ],
                     Outcome = Outcome.NotApplied,

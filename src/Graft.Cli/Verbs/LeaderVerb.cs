@@ -73,13 +73,24 @@ internal static class LeaderVerb
             }
 
             MemberView? leader = view.Find(view.Leader);
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Leader", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.Out.WriteAsync(JsonText.OfKind("Leader", json =>
                     {
                         json.WriteString("id", view.Leader.ToString());
                         json.WriteString("name", leader?.Name ?? "");
                         json.WriteString("address", leader?.Address ?? "");
                         json.WriteNumber("term", view.Term.Value);
-                    }) : $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  " + $"{leader?.Address}  term " + $"{view.Term.Value}\n");
+                    }));
+            }
+            else
+            {
+                await run.Terminal.Out.WriteAsync(
+                    $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  {leader?.Address}  term "
+                        + $"{view.Term.Value}\n"
+                );
+            }
+
             return 0;
         });
     }
@@ -121,7 +132,8 @@ internal static class LeaderVerb
             : isHalted ? $"the transfer would be rejected: the state machine of {NodeNames.Name(member)} has halted\n"
             : canLead
                 ? $"would transfer leadership to {NodeNames.Name(member)}, which is "
-                    + $"{Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)} behind; writes pause during the transfer\nnothing was changed\n"
+                    + Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)
+                    + " behind; writes pause during the transfer\nnothing was changed\n"
             : $"the transfer would be rejected: {NodeNames.Name(member)} is not a voter\n"
         );
         return canLead ? 0 : (int)FailureCode.Refused;

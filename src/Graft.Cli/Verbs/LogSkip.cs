@@ -54,11 +54,22 @@ internal static class LogSkip
                 (client, cancel) => client.SkipAsync(entryIndex, default, cancel),
                 cancellation
             );
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("EntrySkipped", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.Out.WriteAsync(JsonText.OfKind("EntrySkipped", json =>
                     {
                         json.WriteNumber("entry", entryIndex.Value);
                         json.WriteNumber("index", at.Value);
-                    }) : "all nodes will skip entry " + $"{Words.Number(entryIndex.Value)}; " + "committed at index " + $"{Words.Number(at.Value)}\n");
+                    }));
+            }
+            else
+            {
+                await run.Terminal.Out.WriteAsync(
+                    "all nodes will skip entry {Words.Number(entryIndex.Value)}; "
+                        + "committed at index {Words.Number(at.Value)}\n"
+                );
+            }
+
             return 0;
         });
     }

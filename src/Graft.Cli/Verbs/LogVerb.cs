@@ -248,7 +248,9 @@ internal static class LogVerb
             (DirectoryListing identity, LogVerdict verdict) = DataDirectory.Read(path, static disk =>
                 (LogTools.Describe(disk), LogTools.Verify(disk))
             );
-            await run.Terminal.ShowAsync(run.IsJson ? JsonText.OfKind("LogVerdict", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.ShowAsync(JsonText.OfKind("LogVerdict", json =>
                     {
                         json.WriteString("state", verdict.State.ToString().ToLowerInvariant());
                         json.WriteString("identity", identity.Identity);
@@ -256,7 +258,13 @@ internal static class LogVerb
                         json.WriteNumber("records", verdict.Records);
                         json.WriteNumber("bytes", verdict.Bytes);
                         json.WriteString("explanation", verdict.Explanation);
-                    }) : Describe(identity, verdict));
+                    }));
+            }
+            else
+            {
+                await run.Terminal.ShowAsync(Describe(identity, verdict));
+            }
+
             return verdict.State == LogState.Sound && identity.Identity == "sound" ? 0 : (int)FailureCode.Findings;
         });
     }

@@ -121,11 +121,21 @@ internal static class MemberChange
             (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel),
             cancellation
         );
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("MembersChanged", json =>
+        if (run.IsJson)
+        {
+            await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
                 {
                     json.WriteString("change", summary);
                     json.WriteNumber("index", changed.Index.Value);
-                }) : $"done: {summary}; configuration committed at index {Words.Number(changed.Index.Value)}\n");
+                }));
+        }
+        else
+        {
+            await run.Terminal.Out.WriteAsync(
+                $"done: {summary}; configuration committed at index {Words.Number(changed.Index.Value)}\n"
+            );
+        }
+
         return 0;
     }
 

@@ -40,14 +40,25 @@ internal static class PeerLog
             cancellation
         );
         LogRow[] entries = isSummary ? [] : Array.FindAll(all, entry => entry.Has(text));
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Log", json =>
+        if (run.IsJson)
+        {
+            await run.Terminal.Out.WriteAsync(JsonText.OfKind("Log", json =>
                 {
                     json.WriteString("address", http.Node.ToString());
                     json.WriteNumber("knownCommitted", commit);
                     json.WriteStartArray("entries");
                     Array.ForEach(entries, entry => entry.WriteJson(json));
                     json.WriteEndArray();
-                }) : $"{http.Node}, " + "committed up to " + $"{Words.Number(commit)}\n" + $"{(entries.Length == 0 ? "" : $"\n{LogRow.Table(run, entries)}")}");
+                }));
+        }
+        else
+        {
+            await run.Terminal.Out.WriteAsync(
+                $"{http.Node}, committed up to {Words.Number(commit)}\n"
+                    + $"{(entries.Length == 0 ? "" : $"\n{LogRow.Table(run, entries)}")}"
+            );
+        }
+
         return 0;
     }
 

@@ -31,7 +31,9 @@ internal static class PingVerb
                 (NodeReport? Report, string Error)[] results = await Task.WhenAll(
                     members.Select(member => PingAsync(run, member.Address, cancellation))
                 );
-                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Ping", json =>
+                if (run.IsJson)
+                {
+                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("Ping", json =>
                         {
                             json.WriteStartArray("members");
                             for (int i = 0; i < members.Length; i++)
@@ -57,7 +59,37 @@ internal static class PingVerb
                             }
 
                             json.WriteEndArray();
-                        }) : run.Shape.Of(["name", "address", ">round trip", ">clock", "error"], members.Zip(results, static (member, result) => (IReadOnlyList<string>)[result.Report?.Vitals.Name ?? member.Node, member.Address.Length > 0 ? member.Address : "-", result.Report is { } report ? string.Create(CultureInfo.InvariantCulture, $"{report.RoundTrip.TotalMilliseconds:0.0} ms") : "-", result.Report is { } clock ? string.Create(CultureInfo.InvariantCulture, $"{clock.ClockOffset.TotalMilliseconds:+0;-0;0} " + $"ms") : "-", result.Error])));
+                        }));
+                }
+                else
+                {
+                    await run.Terminal.Out.WriteAsync(
+                        run.Shape.Of(
+                            ["name", "address", ">round trip", ">clock", "error"],
+                            members.Zip(results, static (member, result) =>
+                                (IReadOnlyList<string>)
+                                    [
+                                        result.Report?.Vitals.Name ?? member.Node,
+                                        member.Address.Length > 0 ? member.Address : "-",
+                                        result.Report is { } report
+                                            ? string.Create(
+                                                CultureInfo.InvariantCulture,
+                                                $"{report.RoundTrip.TotalMilliseconds:0.0} ms"
+                                            )
+                                            : "-",
+                                        result.Report is { } clock
+                                            ? string.Create(
+                                                CultureInfo.InvariantCulture,
+                                                $"{clock.ClockOffset.TotalMilliseconds:+0;-0;0} ms"
+                                            )
+                                            : "-",
+                                        result.Error,
+                                    ]
+                            )
+                        )
+                    );
+                }
+
                 return results.All(static result => result.Report is not null) ? 0 : (int)FailureCode.Unreachable;
             }
         );

@@ -94,7 +94,7 @@ internal static class SnapshotFiles
                                     ?
                                     [
                                         "available snapshots: "
-                                            + $"{string.Join(", ", all.Select(static each => Words.Number(IndexOf(each))))}",
+                                            + string.Join(", ", all.Select(static each => Words.Number(IndexOf(each)))),
                                     ]
                                     : [],
                         }

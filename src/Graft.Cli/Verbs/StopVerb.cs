@@ -76,13 +76,21 @@ internal static class StopVerb
                 cancellation
             );
             bool isNotified = changed.Told.Contains(member.Node);
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("MembersChanged", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
                     {
                         json.WriteString("removed", member.Node.ToString());
                         json.WriteString("address", member.Address);
                         json.WriteBoolean("told", isNotified);
                         json.WriteNumber("index", changed.Index.Value);
-                    }) : $"removed from cluster {NodeNames.Name(member)}\n");
+                    }));
+            }
+            else
+            {
+                await run.Terminal.Out.WriteAsync($"removed from cluster {NodeNames.Name(member)}\n");
+            }
+
             if (!isNotified)
             {
                 run.Inform(

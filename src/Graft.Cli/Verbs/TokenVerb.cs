@@ -70,12 +70,20 @@ internal static class TokenVerb
                 return await AccountEdit.ReportAsync(run, isDryRun, summary);
             }
 
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TokenCreated", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.Out.WriteAsync(JsonText.OfKind("TokenCreated", json =>
                     {
                         json.WriteString("id", id);
                         json.WriteString("token", text);
                         json.WriteString("expires", expiry?.ToString("O", CultureInfo.InvariantCulture));
-                    }) : $"{text}\n");
+                    }));
+            }
+            else
+            {
+                await run.Terminal.Out.WriteAsync($"{text}\n");
+            }
+
             run.Inform($"token {id} {Describe(expiry)}; save the token now, because it can't be shown again");
             return 0;
         });
@@ -87,7 +95,9 @@ internal static class TokenVerb
             async (run, connection, cancellation) =>
             {
                 AccountList list = await AccountEdit.ListAsync(connection, cancellation);
-                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("TokenList", json =>
+                if (run.IsJson)
+                {
+                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("TokenList", json =>
                         {
                             json.WriteStartArray("tokens");
                             foreach (AccountToken token in list.Tokens.Values)
@@ -101,7 +111,27 @@ internal static class TokenVerb
                             }
 
                             json.WriteEndArray();
-                        }) : run.Shape.Of(["id", "user", "expires", "?note"], list.Tokens.Values.Select(token => (IReadOnlyList<string>)[token.Id, token.User, token.Expires?.ToString("yyyy-MM-dd " + "HH:mm'Z'", CultureInfo.InvariantCulture) ?? "never", token.Note])));
+                        }));
+                }
+                else
+                {
+                    await run.Terminal.Out.WriteAsync(
+                        run.Shape.Of(
+                            ["id", "user", "expires", "?note"],
+                            list.Tokens.Values.Select(token =>
+                                (IReadOnlyList<string>)
+                                    [
+                                        token.Id,
+                                        token.User,
+                                        token.Expires?.ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture)
+                                            ?? "never",
+                                        token.Note,
+                                    ]
+                            )
+                        )
+                    );
+                }
+
                 return 0;
             }
         );

@@ -10,13 +10,21 @@ internal static class VersionVerb
         {
             string runtime = RuntimeInformation.FrameworkDescription;
             string platform = RuntimeInformation.RuntimeIdentifier;
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Version", json =>
+            if (run.IsJson)
+            {
+                await run.Terminal.Out.WriteAsync(JsonText.OfKind("Version", json =>
                     {
                         json.WriteString("version", GraftVersion.Text);
                         json.WriteString("commit", GraftVersion.Commit);
                         json.WriteString("runtime", runtime);
                         json.WriteString("platform", platform);
-                    }) : $"graft {GraftVersion.Text}  ({runtime}, {platform})\n");
+                    }));
+            }
+            else
+            {
+                await run.Terminal.Out.WriteAsync($"graft {GraftVersion.Text}  ({runtime}, {platform})\n");
+            }
+
             return 0;
         });
 }

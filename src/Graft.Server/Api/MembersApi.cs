@@ -39,7 +39,8 @@ internal sealed class MembersApi(ClusterView cluster)
     /// <summary>Plans or executes a membership change.</summary>
     /// <remarks>
     /// The body is
-    /// <c>{"add":["n7"],"remove":["n3"],"addresses":{"n7":"host:port"},"expected":12,"force":false,"stop_removed":true}</c>,
+    /// <c>{"add":["n7"],"remove":["n3"],"addresses":{"n7":"host:port"},
+    /// "expected":12,"force":false,"stop_removed":true}</c>,
     /// where every field is optional. With <c>dry_run</c>, nothing changes. Passing the plan's <c>expected</c> value
     /// ensures that the change either runs as planned or is rejected.
     /// </remarks>

@@ -282,7 +282,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
             troubles.Length > 0 ? string.Join(' ', troubles)
             : rivals.Length > 0 ? $"{rivals[0].Address} is bootstrapping a cluster."
             : $"No cluster has been bootstrapped yet. To create one, run this command once: graft bootstrap -c "
-                + $"{string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText))}";
+                + string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText));
         lock (_gate)
         {
             if (_reason == reason)

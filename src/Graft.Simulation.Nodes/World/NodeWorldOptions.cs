@@ -195,6 +195,16 @@ internal sealed class NodeWorldOptions
                 + $"{SlowApplyMax.TotalMilliseconds} ms, snapshot writes up to {SnapshotTimeMax.TotalMilliseconds} "
                 + $"ms, faults every {FaultPause.TotalMilliseconds} ms, calls every {CallPause.TotalMilliseconds} "
                 + $"ms, {OutstandingMax} concurrent calls, wall clock offset up to {WallErrorMax}, session lifetime "
-                + $"{SessionLifetime}, state comparisons every {CompareInterval.TotalMilliseconds} ms, state {(IsStateStored ? "on disk" : "in memory")}{(HasGroups ? ", multiple groups" : "")}{(HasRot ? ", one disk corrupted" : "")}{(Gathers ? ", inline work" : "")}, receive limit {ReceivedBytesMax >> 10} KiB, clock drift up to {DriftMax / 1000.0}‰, fsync up to {FlushTimeMax.TotalMilliseconds} ms, join timeout {JoinTimeout.TotalSeconds} s, latency up to {Network.LatencyMax.TotalMilliseconds} ms, delayed chunks {Network.SlowPerMille}‰ up to {Network.SlowMax.TotalMilliseconds} ms, split chunks {Network.SplitPerMille}‰; {string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"))}"
+                + $"{SessionLifetime}, state comparisons every {CompareInterval.TotalMilliseconds} ms, state "
+                + $"{(IsStateStored ? "on disk" : "in memory")}{(HasGroups ? ", multiple groups" : "")}"
+                + $"{(HasRot ? ", one disk corrupted" : "")}"
+                + $"{(Gathers ? ", inline work" : "")}, receive limit {ReceivedBytesMax >> 10} KiB, clock drift up "
+                + $"to {DriftMax / 1000.0}‰, fsync up to {FlushTimeMax.TotalMilliseconds} ms, join timeout "
+                + $"{JoinTimeout.TotalSeconds} s, latency up to {Network.LatencyMax.TotalMilliseconds} ms, delayed "
+                + $"chunks {Network.SlowPerMille}‰ up to {Network.SlowMax.TotalMilliseconds} ms, split chunks "
+                + $"{Network.SplitPerMille}‰; {DescribeFaultWeights()}"
         );
+
+    private string DescribeFaultWeights() =>
+        string.Join(' ', Kinds.Where(kind => _weights[(int)kind] > 0).Select(kind => $"{kind} {_weights[(int)kind]}"));
 }

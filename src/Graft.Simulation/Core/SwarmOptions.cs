@@ -159,7 +159,9 @@ internal sealed class SwarmOptions
         );
         text.Append(
             CultureInfo.InvariantCulture,
-            $" disk={Ms(DiskLatency)}{(IsDiskReordering ? " unordered" : "")}{(FillsDisks ? " sometimes full" : "")} batched={BatchedPerMille}‰ slowLoad={SlowLoadPerMille}‰ lateTick={LateTickPerMille}‰"
+            $" disk={Ms(DiskLatency)}{(IsDiskReordering ? " unordered" : "")}"
+                + $"{(FillsDisks ? " sometimes full" : "")} batched={BatchedPerMille}‰ slowLoad={SlowLoadPerMille}‰ "
+                + $"lateTick={LateTickPerMille}‰"
         );
         text.Append(
             CultureInfo.InvariantCulture,

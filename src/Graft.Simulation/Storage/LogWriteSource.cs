@@ -99,10 +99,13 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
     }
 
     internal static string Describe(LogWrite write) =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"g{write.Group.Value}{(write.IsRemoval ? " removed" : "")}{(write.HardState is { } hard ? $" {hard}" : "")}{(write.Start is { } start ? $" start {start.At}{(write.IsReset ? " reset" : "")}" : "")}{(write.TruncateAfter is { } after ? $" truncated after {after.Value}" : "")}{(write.ForgetsLoss ? " loss record cleared" : "")}{(write.Count > 0 ? $" {write.Entries[0].Id}..{write.Entries[^1].Id}" : "")}"
-        );
+        $"g{write.Group.Value}"
+        + (write.IsRemoval ? " removed" : "")
+        + (write.HardState is { } hard ? $" {hard}" : "")
+        + (write.Start is { } start ? $" start {start.At}{(write.IsReset ? " reset" : "")}" : "")
+        + (write.TruncateAfter is { } after ? $" truncated after {after.Value}" : "")
+        + (write.ForgetsLoss ? " loss record cleared" : "")
+        + (write.Count > 0 ? $" {write.Entries[0].Id}..{write.Entries[^1].Id}" : "");
 
     private void AddEntries(LogWrite write, ulong last, GroupState? committed)
     {

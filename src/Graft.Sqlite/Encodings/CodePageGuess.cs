@@ -117,7 +117,9 @@ internal static class CodePageGuess
                 .DistinctBy(static reading => reading.Text, StringComparer.Ordinal)
                 .Take(ReadingsMax)
                 .Select(static reading =>
-                    $"'{(reading.Text!.Length > ExcerptLength ? $"{reading.Text[..ExcerptLength]}..." : reading.Text)}' in {reading.Name}"
+                    "'"
+                    + (reading.Text!.Length > ExcerptLength ? $"{reading.Text[..ExcerptLength]}..." : reading.Text)
+                    + $"' in {reading.Name}"
                 )
         );
 

@@ -17,7 +17,8 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
             connection,
             """
             SELECT name, sql FROM sqlite_master
-            WHERE type='table' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE '\_graft\_%' ESCAPE '\' ORDER BY rowid
+            WHERE type='table' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT LIKE '\_graft\_%' ESCAPE '\'
+            ORDER BY rowid
             """
         );
         while (read.StepOrThrow())

@@ -199,7 +199,11 @@ internal sealed class ClusterEngineConfig(Engines engines)
         }
 
         return $"was started with {Engines.Own.Fingerprint.Description}, but still uses {agreed.Description}, "
-            + $"{_refusal ?? $"until all members have been started with the same library and settings ({ready} of {all} are ready)"}";
+            + (
+                _refusal
+                ?? $"until all members have been started with the same library and settings ({ready} of "
+                    + $"{all} are ready)"
+            );
     }
 
     /// <summary>

@@ -233,7 +233,8 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
 
             string silent =
                 $"{member.Node} has not responded for "
-                + $"{member.SilentFor.TotalSeconds.ToString("0.0", System.Globalization.CultureInfo.InvariantCulture)} s";
+                + member.SilentFor.TotalSeconds.ToString("0.0", System.Globalization.CultureInfo.InvariantCulture)
+                + " s";
             if (!after.Contains(member.Node))
             {
                 Add(

@@ -125,7 +125,7 @@ internal sealed partial class Joining(
             {
                 throw new IOException(
                     $"{self} cannot join {group.Id}. "
-                        + $"{(group.WhyRemoved is { } removed ? removed.Message : "The group has stopped on this node.")}"
+                        + (group.WhyRemoved is { } removed ? removed.Message : "The group has stopped on this node.")
                 );
             }
 

@@ -1,0 +1,172 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <content>Runs the dot commands that need the session.</content>
+internal sealed partial class ShellSession
+{
+    private async Task CommandAsync(string line, CancellationToken cancellation)
+    {
+        string[] words = WordsOf(line.TrimEnd(';'));
+        string argument = words.Length > 1 ? words[1] : "";
+        string rest = line[words[0].Length..].Trim();
+        switch (words[0])
+        {
+            case ".quit" or ".exit":
+                IsOver = true;
+                break;
+            case ".help" when argument.Length > 0:
+                string dotCommand = $".{argument.TrimStart('.')}";
+                await _run.RunOtherAsync(
+                    [
+                        "help",
+                        .. DotCommands.OfGraft.TryGetValue(dotCommand, out string[]? graft)
+                            ? graft
+                            : [argument.TrimStart('.')],
+                        .. words.Skip(2),
+                    ],
+                    output.Writer
+                );
+                break;
+            case ".help":
+                await output.WriteAsync(DotCommands.Help);
+                break;
+            case ".output" or ".once":
+                await output.RedirectAsync(rest, isOnce: words[0] == ".once");
+                break;
+            case ".shell":
+                EnsureSuccess(rest, ShellOutput.Run(rest));
+                break;
+            case ".history" or ".edit":
+                throw Failure.Usage($"{words[0]} requires an interactive terminal");
+            case var name when DotCommands.OfGraft.ContainsKey(name):
+                if (name == ".restore")
+                {
+                    // A restore replaces the whole database, which ROLLBACK would not undo.
+                    ThrowIfInTransaction();
+                }
+
+                EnsureSuccess(
+                    line,
+                    await _run.RunOtherAsync(
+                        DotCommands.ToGraft(words),
+                        output.Writer,
+                        name == ".import" && IsInTransaction ? await JoinTransactionAsync(line, cancellation) : null
+                    )
+                );
+                break;
+            case ".open":
+                await OpenAsync(argument, cancellation);
+                break;
+            case ".tables":
+                await PrintSchemaAsync(DotCommands.Tables(argument), cancellation);
+                break;
+            case ".schema":
+                await SchemaAsync(argument, cancellation);
+                break;
+            case ".indexes":
+                await PrintSchemaAsync(DotCommands.Indexes(argument), cancellation);
+                break;
+            case ".explain":
+                await ExplainAsync(rest, cancellation);
+                break;
+            case ".read":
+                await ScriptAsync(argument, cancellation);
+                break;
+            default:
+                await output.WriteAsync(DotCommands.Set(settings, words));
+                break;
+        }
+    }
+
+    // The Findings and NoQuorum exit codes report valid results, and Ctrl+C is the normal way to end a streaming
+    // command.
+    private static void EnsureSuccess(string command, int code)
+    {
+        if (code is not (0 or (int)FailureCode.Findings or (int)FailureCode.NoQuorum or (int)FailureCode.Interrupted))
+        {
+            throw new FailureException(new Failure((FailureCode)code, $"'{command}' exited with code {code}"));
+        }
+    }
+
+    // Splits at unquoted whitespace, as sqlite3 does.
+    internal static string[] WordsOf(string line) =>
+        [
+            .. Word()
+                .Matches(line)
+                .Select(static match =>
+                    match.Value.Trim() is [('"' or '\'') and var quote, .. var inner, var end] && end == quote
+                        ? inner
+                        : match.Value
+                ),
+        ];
+
+    [GeneratedRegex("\"[^\"]*\"|'[^']*'|\\S+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    private static partial Regex Word();
+
+    private async Task PrintSchemaAsync(string sql, CancellationToken cancellation) =>
+        await PrintAsync(await QuerySchemaAsync(sql, cancellation), sql, isWrite: false);
+
+    // The result includes the uncommitted changes of the current transaction, if there is one.
+    private async Task<SqlAnswer> QuerySchemaAsync(string sql, CancellationToken cancellation)
+    {
+        if (IsInTransaction && !_transaction.IsOpen && !_transaction.IsLost)
+        {
+            await OpenTransactionAsync(sql, cancellation);
+        }
+
+        return _transaction.IsOpen
+            ? await Connected.CallAsync(
+                CallKind.Read,
+                (_, cancel) => _transaction.ExecuteAsync([new SqlStatement(sql)], cancel),
+                cancellation
+            )
+            : await QueryAsync(sql, cancellation);
+    }
+
+    private async Task SchemaAsync(string table, CancellationToken cancellation)
+    {
+        SqlAnswer response = await QuerySchemaAsync(DotCommands.Schema(table), cancellation);
+        var text = new StringBuilder();
+        foreach (SqlRows rows in response.Results.OfType<SqlRows>())
+        {
+            for (int row = 0; row < rows.Count; row++)
+            {
+                text.Append(rows[row][0].Text).Append(";\n");
+            }
+        }
+
+        await output.WriteAsync(text.ToString());
+    }
+
+    private async Task ScriptAsync(string path, CancellationToken cancellation)
+    {
+        if (_scriptDepth == ScriptDepthMax)
+        {
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    $".read is nested more than {ScriptDepthMax} levels deep; check whether {path} reads itself"
+                )
+            );
+        }
+
+        _scriptDepth++;
+        try
+        {
+            foreach (string line in (await SqlInput.ReadFileAsync(path, cancellation)).Split('\n'))
+            {
+                // Keep carriage returns, which may be part of a value.
+                await ProcessLineAsync(line, null, cancellation);
+            }
+        }
+        finally
+        {
+            _scriptDepth--;
+        }
+    }
+}

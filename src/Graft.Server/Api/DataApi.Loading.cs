@@ -1,0 +1,173 @@
+using System.Buffers;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Text;
+using Graft.Consensus;
+using Graft.Sqlite;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+
+namespace Graft.Server;
+
+/// <content>Loads SQL scripts.</content>
+internal sealed partial class DataApi
+{
+    /// <summary>Executes a SQL script atomically.</summary>
+    internal async Task LoadTextAsync(RequestContext exchange)
+    {
+        ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
+        ThrowIfNotText(body.Span[..Math.Min(body.Length, FileTypeSniffer.HeaderBytes)]);
+        string text = SqlEncoding.Read(body, exchange.Request.ContentType, isLoaded: true);
+        if (text.Length == 0)
+        {
+            throw new RequestRefusedException("no statements");
+        }
+
+        long budget = BudgetOf(exchange, LoadSteps);
+        if (!database.SwitchesForeignKeys && text.StartsWith(DumpHead, StringComparison.Ordinal))
+        {
+            text = LoadHead + text[DumpHead.Length..];
+        }
+
+        var request = new SqlRequest([new SqlStatement(text)])
+        {
+            AllOrNothing = true,
+            StepBudget = budget,
+            Sender = exchange.Caller.Sender,
+        };
+        await RespondToLoadAsync(
+            exchange,
+            await database.ExecuteAsync(request, WriteOptionsOf(exchange), exchange.Aborted),
+            request.Statements
+        );
+    }
+
+    /// <summary>Executes a SQL script that is too long for a single command, atomically.</summary>
+    /// <param name="exchange">The request.</param>
+    /// <param name="file">A temporary file that buffers the script.</param>
+    /// <param name="lifetime">The time allowed for replication.</param>
+    /// <param name="progress">Receives replication progress.</param>
+    internal async Task LoadTextAsync(RequestContext exchange, Stream file, TimeSpan lifetime, LoadProgress progress)
+    {
+        long budget = BudgetOf(exchange, LoadSteps);
+        WriteOptions options = WriteOptionsOf(exchange);
+        ThrowIfTooLong(exchange.Request.ContentLength ?? 0);
+        await CopyTextAsync(
+            exchange.Request.BodyReader,
+            file,
+            keepsHead: database.SwitchesForeignKeys,
+            exchange.Aborted
+        );
+        ThrowIfTooLong(file.Length);
+        byte[] head = new byte[FileTypeSniffer.HeaderBytes];
+        file.Position = 0;
+        ThrowIfNotText(
+            head.AsSpan(0, await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, exchange.Aborted))
+        );
+        await using FileStream? converted = await SqlEncoding.ConvertAsync(
+            file,
+            exchange.Request.ContentType,
+            cluster.Options.NewUpload,
+            exchange.Aborted
+        );
+        Stream text = converted ?? file;
+        text.SetLength(await SqlTextCheck.MeasureAsync(text, exchange.Aborted));
+        if (text.Length == 0)
+        {
+            throw new RequestRefusedException("no statements");
+        }
+
+        text.Position = 0;
+        progress.Arrived(text.Length);
+        SqlWritten written = await database.RunAsync(
+            exchange.Caller.Sender,
+            text,
+            budget,
+            lifetime,
+            options,
+            progress,
+            exchange.Aborted
+        );
+        await RespondToLoadAsync(exchange, written, Loaded);
+
+        static void ThrowIfTooLong(long bytes)
+        {
+            if (bytes > TextBytesMax)
+            {
+                throw new RequestRefusedException(
+                    StatusCodes.Status413PayloadTooLarge,
+                    $"the SQL script is {bytes} bytes, but the limit is {TextBytesMax}. Load it as a database file, "
+                        + "which can be larger: create one with sqlite3 new.db < dump.sql, or use graft restore, "
+                        + "which converts and loads the script"
+                );
+            }
+        }
+    }
+
+    private static void ThrowIfNotText(ReadOnlySpan<byte> head)
+    {
+        if (FileTypeSniffer.Describe(head) is { } description)
+        {
+            throw new RequestRefusedException($"can't load the file: it is {description}");
+        }
+    }
+
+    private static async Task CopyTextAsync(
+        PipeReader body,
+        Stream file,
+        bool keepsHead,
+        CancellationToken cancellation
+    )
+    {
+        byte[] head = Encoding.UTF8.GetBytes(DumpHead);
+        System.IO.Pipelines.ReadResult start = await body.ReadAtLeastAsync(
+            SqlTextCheck.Bom.Length + head.Length,
+            cancellation
+        );
+        ReadOnlySequence<byte> text = StartsWith(start.Buffer, SqlTextCheck.Bom)
+            ? start.Buffer.Slice(SqlTextCheck.Bom.Length)
+            : start.Buffer;
+        bool isDump = !keepsHead && StartsWith(text, head);
+        body.AdvanceTo(isDump ? text.GetPosition(head.Length) : text.Start);
+        if (isDump)
+        {
+            await file.WriteAsync(Encoding.UTF8.GetBytes(LoadHead), cancellation);
+        }
+
+        await body.CopyToAsync(file, cancellation);
+
+        static bool StartsWith(ReadOnlySequence<byte> text, ReadOnlySpan<byte> start) =>
+            text.Length >= start.Length && text.Slice(0, start.Length).ToArray().AsSpan().SequenceEqual(start);
+    }
+
+    // A script with an error loads nothing, so return an error status. Shell scripts check the status (curl -f) and
+    // would otherwise continue with an empty database.
+    private Task RespondToLoadAsync(RequestContext exchange, SqlWritten written, IReadOnlyList<SqlStatement> statements)
+    {
+        exchange.Response.StatusCode = written.Answer.FirstFailure is null
+            ? StatusCodes.Status200OK
+            : StatusCodes.Status400BadRequest;
+        SqlWritten reported = exchange.WantsLines
+            ? written
+            : written with
+            {
+                Answer = WithRowsAffected(written.Answer),
+            };
+        return RespondToWriteAsync(exchange, reported, statements, isAllOrNothing: true);
+    }
+
+    // A dump ends in COMMIT, which changes no rows. As in rqlite's HTTP API, the result of that COMMIT reports the row
+    // count and the rowid of the last statement that changed rows.
+    private static SqlAnswer WithRowsAffected(SqlAnswer answer)
+    {
+        IReadOnlyList<SqlResult> results = answer.Results;
+        return
+            results is [.., SqlChange { RowsAffected: 0, LastRowId: not 0 } last]
+            && results.OfType<SqlChange>().LastOrDefault(static change => change.RowsAffected > 0) is { } changing
+            ? answer with
+            {
+                Results = [.. results.SkipLast(1), last with { RowsAffected = changing.RowsAffected }],
+            }
+            : answer;
+    }
+}

@@ -1,0 +1,60 @@
+using Graft.Consensus;
+using Graft.Storage;
+
+namespace Graft;
+
+/// <content>Reports storage failures to the groups, and alarms to the application.</content>
+internal sealed partial class NodeRuntime
+{
+    // All groups share the log. Each group makes a final attempt to transfer leadership.
+    public void ReportStorage(StorageFailedException failure)
+    {
+        if (_failed.TrySetResult(failure))
+        {
+            Scheduler.Post(
+                new Ending(() =>
+                {
+                    foreach (GroupActor group in AllGroups())
+                    {
+                        group.StorageFailed(failure);
+                    }
+
+                    Scheduler.Start(() => _ = EndSoonAsync($"The log of this node has failed. {failure.Message}"));
+                })
+            );
+        }
+    }
+
+    // Application code must never run inside a group's turn.
+    private void Alarm(GroupId group, GroupAlarmKind kind, string message, Exception? exception = null)
+    {
+        Events?.Alarmed(kind, message, exception);
+        if (Alarmed is { } alarmed)
+        {
+            Scheduler.Post(new AlarmWorkItem(alarmed, new GroupAlarm(group, kind, message), Events));
+        }
+    }
+
+    private sealed class Ending(Action end) : IThreadPoolWorkItem
+    {
+        public void Execute() => end();
+    }
+
+    private sealed class AlarmWorkItem(Action<GroupAlarm> alarmed, GroupAlarm alarm, NodeEvents? events)
+        : IThreadPoolWorkItem
+    {
+        public void Execute()
+        {
+            try
+            {
+                alarmed(alarm);
+            }
+#pragma warning disable CA1031 // An unhandled application exception would terminate the process.
+            catch (Exception thrown)
+#pragma warning restore CA1031
+            {
+                events?.CallbackThrew(thrown);
+            }
+        }
+    }
+}
