@@ -1,6 +1,7 @@
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>A node keeps running even if the application blocks all thread pool threads.</summary>
+[Trait("Tier", "All")]
 public sealed class BlockedPoolTests
 {
     // Twenty election timeouts.

@@ -9,6 +9,7 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>
 /// A committed command crashes every process that applies it, and the test restarts them as systemd would.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class CrashLoopTests
 {
     private const int Nodes = 3;

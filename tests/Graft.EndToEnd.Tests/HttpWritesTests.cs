@@ -9,6 +9,7 @@ namespace Graft.EndToEnd.Tests;
 /// --filter-class '*HttpWritesTests'</c>.
 /// </summary>
 [Collection(nameof(Busy))]
+[Trait("Tier", "All")]
 public sealed class HttpWritesTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const int WithKeys = 6;

@@ -26,8 +26,10 @@ public sealed class PackageTests : IDisposable
     {
         Prerequisite.RequireLinuxX64();
 
-        // At its default level, xz takes more than a minute for each Debian package (dpkg-deb(1), ENVIRONMENT).
-        _session.Environment["DPKG_DEB_COMPRESSOR_LEVEL"] = "0";
+        // At its default level, xz takes more than a minute for each Debian package (dpkg-deb(1), ENVIRONMENT). Older
+        // versions of dpkg-deb know only the level.
+        _session.Environment["DPKG_DEB_COMPRESSOR_TYPE"] = "gzip";
+        _session.Environment["DPKG_DEB_COMPRESSOR_LEVEL"] = "1";
 
         // Remove the wrapper around the build output, so that only the packaged program is tested.
         _session.Type(new PageCommand("made() { \"$GRAFT/package\" \"$1\" | tail -n 1; }; rm graft", ""));
@@ -47,7 +49,8 @@ public sealed class PackageTests : IDisposable
         );
         Type("graft query 'SELECT x FROM t' -q", "X\n7\n");
         Type(
-            "graft backup t.db -q && graft restore t.db --yes && graft doctor && graft log verify graft-data/127.0.0.1-8080 && graft help exit-codes && graft member list --json"
+            "graft backup t.db -q && graft restore t.db --yes && graft doctor && graft log verify "
+                + "graft-data/127.0.0.1-8080 && graft help exit-codes && graft member list --json"
         );
         Type(
             "curl -sS -d '[\"SELECT x FROM t\"]' http://127.0.0.1:8080/db/query; echo",
@@ -69,7 +72,8 @@ public sealed class PackageTests : IDisposable
         Type("test -x control/prerm -a -x control/postrm");
         Type("cat control/conffiles", "/etc/default/graft\n");
         Type(
-            "grep -l graft usr/share/bash-completion/completions/graft usr/share/zsh/vendor-completions/_graft usr/share/fish/vendor_completions.d/graft.fish"
+            "grep -l graft usr/share/bash-completion/completions/graft usr/share/zsh/vendor-completions/_graft "
+                + "usr/share/fish/vendor_completions.d/graft.fish"
         );
         await _session.AssertAsync(_bound.Token);
     }

@@ -21,6 +21,9 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
         "docs/operations/quorum-loss.md",
     ];
 
+    // These pages start and stop many nodes, so only ./test --all runs them.
+    private static readonly string[] LongPages = ["docs/tutorials/operate-a-cluster.md"];
+
     public static TheoryData<string> Pages =>
         [
             .. Directory
@@ -29,6 +32,7 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
                 .Where(static file => CommandsOf(file).Length > 0)
                 .Select(static file => Path.GetRelativePath(SourceTree.Root, file))
                 .Except(Elsewhere)
+                .Where(static page => TestTier.IsAll || !LongPages.Contains(page))
                 .Order(StringComparer.Ordinal),
         ];
 

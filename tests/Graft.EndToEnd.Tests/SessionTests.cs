@@ -9,8 +9,8 @@ namespace Graft.EndToEnd.Tests;
 /// </summary>
 /// <remarks>
 /// A line in brackets is a nonzero exit code. <c>SessionCoverageTests</c> reports anything that no session covers.
-/// <c>GRAFT_REWRITE=1 ./test --filter-class '*SessionTests'</c> updates the transcripts with the actual output; review
-/// the diff. <c>GRAFT_SESSION=sql</c> runs only that session.
+/// <c>GRAFT_REWRITE=1 ./test --all --filter-class '*SessionTests'</c> updates the transcripts with the actual output;
+/// review the diff. <c>GRAFT_SESSION=sql</c> runs only that session.
 /// </remarks>
 public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<SessionTests.Runs>
 {
@@ -19,11 +19,17 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
 
     private static readonly string Folder = Path.Join(SourceTree.Root, "tests", "Graft.EndToEnd.Tests", "Sessions");
 
+    // In the default tier, PageTests covers the other commands.
+    private static readonly string[] DefaultTier = ["archive", "run"];
+
+    private static readonly string? Selected = Environment.GetEnvironmentVariable("GRAFT_SESSION");
+
     public static TheoryData<string> Names =>
         [
             .. Directory
-                .EnumerateFiles(Folder, $"{Environment.GetEnvironmentVariable("GRAFT_SESSION") ?? "*"}.txt")
+                .EnumerateFiles(Folder, $"{Selected ?? "*"}.txt")
                 .Select(static file => Path.GetFileNameWithoutExtension(file))
+                .Where(static name => TestTier.IsAll || Selected is not null || DefaultTier.Contains(name))
                 .Order(StringComparer.Ordinal),
         ];
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Graft.Simulation.Nodes;
 using Graft.Swarm;
+using Graft.Testing;
 
 namespace Graft.Simulation.Tests;
 
@@ -39,8 +40,9 @@ public sealed class SqliteWorldTests
     [Fact]
     public void Sample_seeds_pass()
     {
+        int count = TestTier.Size(quick: 2, all: Eventful.Length);
         (long acknowledged, long reads, long crashes) = (0, 0, 0);
-        foreach (ulong seed in Eventful)
+        foreach (ulong seed in Eventful[..count])
         {
             NodeSeedReport report = Run(seed, 2);
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
@@ -51,7 +53,7 @@ public sealed class SqliteWorldTests
         }
 
         Assert.True(
-            acknowledged > 200 && reads > 100 && crashes > 5,
+            acknowledged > 50 * count && reads > 25 * count && crashes > 1 + count,
             $"{acknowledged} writes and {reads} reads were answered, and {crashes} times something crashed"
         );
     }

@@ -27,6 +27,7 @@ internal sealed class ReleasedSources
             await RunAsync("git", SourceTree.Root, cancellation, "archive", "--output", packed, commit);
             await RunAsync("tar", unfinished, cancellation, "-xf", packed);
             File.Delete(packed);
+            await SkipOptimizationsAsync(Path.Join(unfinished, "package"), cancellation);
             Directory.Move(unfinished, root);
         }
 
@@ -87,6 +88,20 @@ internal sealed class ReleasedSources
                 $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}:\n{await said}{error}"
             );
         }
+    }
+
+    // Tests of upgrades depend on a package's layout and scripts. Trimming and precompiling the old program change
+    // neither, and take several minutes.
+    private static async Task SkipOptimizationsAsync(string packageScript, CancellationToken cancellation)
+    {
+        string script = await File.ReadAllTextAsync(packageScript, cancellation);
+        await File.WriteAllTextAsync(
+            packageScript,
+            script
+                .Replace("-p:PublishTrimmed=true", "-p:PublishTrimmed=false", StringComparison.Ordinal)
+                .Replace("-p:PublishReadyToRun=true", "-p:PublishReadyToRun=false", StringComparison.Ordinal),
+            cancellation
+        );
     }
 
     private string ProgramOf(string project) =>

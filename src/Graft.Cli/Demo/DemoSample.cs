@@ -13,7 +13,8 @@ internal static class DemoSample
         CREATE INDEX orders_user ON orders(user_id);
         INSERT INTO users(name) VALUES ('turing'), ('ritchie'), ('lovelace'), ('hamilton');
         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)
-          INSERT INTO orders(user_id, total) SELECT 1 + abs(random()) % 4, round(5 + abs(random()) % 9500 / 100.0, 2) FROM n;
+          INSERT INTO orders(user_id, total)
+          SELECT 1 + abs(random()) % 4, round(5 + abs(random()) % 9500 / 100.0, 2) FROM n;
         """;
 
     internal const string Loaded = "users (4 rows), orders (1,000 rows)";

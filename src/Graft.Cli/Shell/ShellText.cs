@@ -87,7 +87,11 @@ internal static class ShellText
             Row(text, header, widths, new bool[widths.Length]);
             text.Append(
                 isMarkdown
-                    ? $"|{string.Concat(widths.Select((width, at) => $" {new string('-', width - 1)}{(isNumber[at] ? ':' : '-')} |"))}\n"
+                    ? "|"
+                        + string.Concat(
+                            widths.Select((width, at) => $" {new string('-', width - 1)}{(isNumber[at] ? ':' : '-')} |")
+                        )
+                        + "\n"
                     : rule
             );
         }
@@ -120,7 +124,9 @@ internal static class ShellText
                 string.Concat(
                     row.Select(
                         (value, at) =>
-                            $"{new string(' ', width - CellWidth.Of(rows.Columns[at].Name))}{TextTable.Clean(rows.Columns[at].Name)} = {TextTable.Clean(Text(value, settings))}\n"
+                            new string(' ', width - CellWidth.Of(rows.Columns[at].Name))
+                            + $"{TextTable.Clean(rows.Columns[at].Name)} = "
+                            + $"{TextTable.Clean(Text(value, settings))}\n"
                     )
                 )
             );

@@ -35,6 +35,8 @@ public readonly record struct PersistOrder(
 
     public override string ToString() =>
         "persist "
-        + $"#{Sequence}{(HardState is { } state ? $" {state}" : "")}{(Install is null ? "" : $" install {Install.Last}")}"
-        + $"{(TruncateAfter is { } after ? $" truncate>{after}" : "")}{(HasEntries ? $" append [{First}..{Last.Index}]" : "")}";
+        + $"#{Sequence}{(HardState is { } state ? $" {state}" : "")}"
+        + $"{(Install is null ? "" : $" install {Install.Last}")}"
+        + $"{(TruncateAfter is { } after ? $" truncate>{after}" : "")}"
+        + $"{(HasEntries ? $" append [{First}..{Last.Index}]" : "")}";
 }

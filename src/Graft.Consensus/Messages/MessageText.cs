@@ -18,7 +18,8 @@ internal static class MessageText
                 : $"AppendEntriesReply refused {m.Reason} prev={m.Last} hint={m.Hint}",
             MessageKind.Heartbeat => $"Heartbeat round={m.Round} commit={m.Commit}{(m.IsRest ? " rest" : "")}",
             MessageKind.HeartbeatReply => $"HeartbeatReply "
-                + $"round={m.Round}{(m.IsRest ? " rests" : "")}{(m.Reason == MessageReason.None ? "" : $" {m.Reason}")}",
+                + $"round={m.Round}{(m.IsRest ? " rests" : "")}"
+                + $"{(m.Reason == MessageReason.None ? "" : $" {m.Reason}")}",
             MessageKind.InstallSnapshot => $"InstallSnapshot {m.Snapshot?.Last}",
             MessageKind.InstallSnapshotReply => $"InstallSnapshotReply {m.Entry} {m.Reason} bytes={m.Bytes}",
             MessageKind.TimeoutNow => $"TimeoutNow last={m.Last}",
@@ -37,5 +38,6 @@ internal static class MessageText
         : $"[{m.Entry.Index.Next}..{m.Last}]@{m.EntriesTerm}";
 
     private static string Marks(in Message m) =>
-        $"{(m.Membership is null ? "" : $" {{{m.Membership}}}")}{(m.HostClips ? " clip" : "")}{(m.HeadersOnly ? " headers" : "")}";
+        $"{(m.Membership is null ? "" : $" {{{m.Membership}}}")}"
+        + $"{(m.HostClips ? " clip" : "")}{(m.HeadersOnly ? " headers" : "")}";
 }

@@ -14,7 +14,10 @@ internal static class LogText
     internal static string Quote(string text)
     {
         string start = text.Length > LengthMax ? $"{text[..LengthMax]}…" : text;
-        return $"'{string.Concat(start.Select(static each => IsPlain(each) ? each.ToString() : $"\\u{(int)each:x4}"))}'";
+        string escaped = string.Concat(
+            start.Select(static each => IsPlain(each) ? each.ToString() : $"\\u{(int)each:x4}")
+        );
+        return $"'{escaped}'";
     }
 
     private static bool IsPlain(char each) =>

@@ -82,7 +82,8 @@ internal static class RenderedTime
             return null;
         }
 
-        return $"{time.ToString("yyyy-MM-ddTHH:mm:ss", CultureInfo.InvariantCulture)}{(fraction.Length > 0 ? "." : "")}{fraction}{offset}";
+        string seconds = time.ToString("yyyy-MM-ddTHH:mm:ss", CultureInfo.InvariantCulture);
+        return $"{seconds}{(fraction.Length > 0 ? "." : "")}{fraction}{offset}";
     }
 
     private static bool IsOffset(string text) =>

@@ -38,7 +38,7 @@ internal sealed record HttpReport(int RowsEach, int Rounds, double Seconds, IRea
             text.AppendLine(
                 CultureInfo.InvariantCulture,
                 $"{clients, 7}  {system, -6} {run.PerSecond, 11:N0} {run.PerSecond * RowsEach, 10:N0} "
-                    + $"{(ratio is { } times ? times.ToString("0.00", CultureInfo.InvariantCulture) + " ×" : ""), 8} {run.P50, 8:0.00} {run.P99, 8:0.00}"
+                    + $"{ratio, 8:0.00 ×} {run.P50, 8:0.00} {run.P99, 8:0.00}"
             );
     }
 

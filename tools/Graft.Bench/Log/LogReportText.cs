@@ -25,11 +25,14 @@ internal static class LogReportText
             );
             foreach (LogReport.LatencyRow row in report.Latency)
             {
+                string rivalColumns = row.Rival is { } rival
+                    ? string.Create(CultureInfo.InvariantCulture, $"  {rival, 5:0}  {rival / row.Own, 9:0.00}")
+                    : "";
                 Line(
                     text,
                     $"  {row.Payload, 7}  {row.Entries, 7}  {row.BatchBytes, 7}  {row.Raw, 5:0}  {row.Own, 5:0}  "
                         + $"{row.Ratio, 5:0.00}  {row.Wake, 8:0.0}  {row.Caller, 12:0}  "
-                        + $"{row.CallerLimit, 21:0}{(row.Rival is { } rival ? string.Create(CultureInfo.InvariantCulture, $"  {rival, 5:0}  {rival / row.Own, 9:0.00}") : "")}"
+                        + $"{row.CallerLimit, 21:0}{rivalColumns}"
                 );
             }
 

@@ -141,7 +141,8 @@ internal sealed class ScriptDraws(SeededRandom random)
                 + $"{Expression(1, "i")} FROM n{Pick("", " ORDER BY random()")}",
             11 => $"INSERT INTO a(id, x, z) VALUES ({Id()}, {Expression(1, "1")}, {Small()}) ON "
                 + $"CONFLICT({Pick("id", "z")}) DO "
-                + $"{Pick("NOTHING", "UPDATE SET x=excluded.x || a.x", "UPDATE SET y=random() WHERE a.id > 3")}{Returning()}",
+                + Pick("NOTHING", "UPDATE SET x=excluded.x || a.x", "UPDATE SET y=random() WHERE a.id > 3")
+                + Returning(),
             12 => $"INSERT INTO v(id, x) VALUES ({Id()}, {Expression(1, "2")})",
             13 => Pick(
                 "SELECT * FROM v ORDER BY id, y LIMIT 5",
@@ -168,7 +169,14 @@ internal sealed class ScriptDraws(SeededRandom random)
                 "PRAGMA table_info(a)"
             ),
             20 => $"SELECT j.key, j.value, json_extract({Expression(1, "3")}, '$.a') FROM "
-                + $"json_each({Pick("'[1,2,{\"a\":null}]'", "'{\"a\":1.5e300,\"b\":\"\\u00e9\"}'", "json_array(random() & 7, ?)", "'[broken'")}) AS j",
+                + "json_each("
+                + Pick(
+                    "'[1,2,{\"a\":null}]'",
+                    "'{\"a\":1.5e300,\"b\":\"\\u00e9\"}'",
+                    "json_array(random() & 7, ?)",
+                    "'[broken'"
+                )
+                + ") AS j",
             21 => $"INSERT INTO k(id, x, y) SELECT id, id, {Expression(1, "y")} FROM a LIMIT {random.Next(0, 4)}",
             22 => $"UPDATE c SET z={random.Next(5, 11)}{Where()}",
             23 => Wrong(),
