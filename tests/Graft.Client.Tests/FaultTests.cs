@@ -59,7 +59,8 @@ public sealed class FaultTests
                     bool settled = isDone ?? await WriteTests.IsDoneAsync(client, write);
                     Assert.True(
                         world.TimesApplied(command) == (settled ? 1 : 0),
-                        $"{command} ({write}) was said to be {settled} (at first {isDone}), and applied {world.TimesApplied(command)} times."
+                        $"{command} ({write}) was resolved as {settled} (initially {isDone}), but was applied "
+                            + $"{world.TimesApplied(command)} times."
                     );
                 }
 

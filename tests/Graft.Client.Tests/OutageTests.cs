@@ -24,8 +24,8 @@ public sealed class OutageTests
             Assert.InRange(world.World.Time.Elapsed - began, Patience * 3, Patience * 9);
             Assert.All([write.Message, read.Message, look.Message], static message =>
             {
-                Assert.Contains("Nobody listens on x:4001.", message, StringComparison.Ordinal);
-                Assert.Contains("Nobody listens on y:4001.", message, StringComparison.Ordinal);
+                Assert.Contains("Can't connect to x:4001: Connection refused.", message, StringComparison.Ordinal);
+                Assert.Contains("Can't connect to y:4001: Connection refused.", message, StringComparison.Ordinal);
             });
         });
 
@@ -47,7 +47,7 @@ public sealed class OutageTests
             Assert.InRange(world.World.Time.Elapsed - began, Patience * 2, Patience * 7);
             Assert.Equal((RejectReason.NoQuorum, RejectReason.NoQuorum), (write.Reason, read.Reason));
             Assert.All([write.Message, read.Message], message =>
-                Assert.Contains($"{missing} at c:4001 isn't connected: ", message, StringComparison.Ordinal)
+                Assert.Contains($"{missing} at c:4001 is not connected: ", message, StringComparison.Ordinal)
             );
 
             await world.StartAsync("b");

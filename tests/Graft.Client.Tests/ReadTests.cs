@@ -226,8 +226,8 @@ public sealed class ReadTests
 
             Assert.Equal(RejectReason.TooLarge, read.Reason);
             Assert.Contains("17825792 bytes", read.Message, StringComparison.Ordinal);
-            Assert.Contains("It was carried out at index", write.Message, StringComparison.Ordinal);
-            Assert.Contains("It was carried out at index", asked.Message, StringComparison.Ordinal);
+            Assert.Contains("The command was applied at index", write.Message, StringComparison.Ordinal);
+            Assert.Contains("The command was applied at index", asked.Message, StringComparison.Ordinal);
             Assert.True(world.World.Time.Elapsed - began < TimeSpan.FromSeconds(1));
             Assert.Equal(1, world.TimesApplied("long"));
         });

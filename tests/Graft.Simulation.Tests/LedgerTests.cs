@@ -46,7 +46,7 @@ public sealed class LedgerTests
 
         ApplyAll(Two, Entry(1, 1));
 
-        Reports("the same entry at one index", () => Apply(Two, new LogEntry(EntryId.Of(2, 2), 0, 0, null)));
+        Reports("the same entry at a given index", () => Apply(Two, new LogEntry(EntryId.Of(2, 2), 0, 0, null)));
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class LedgerTests
         Propose(Entry(1, 1));
         ApplyAll(One, Entry(1, 1));
 
-        Reports("the same payload at one index", () => Apply(Two, Entry(1, 1) with { Payload = 0 }));
+        Reports("the same payload at a given index", () => Apply(Two, Entry(1, 1) with { Payload = 0 }));
     }
 
     [Fact]
@@ -63,7 +63,9 @@ public sealed class LedgerTests
     {
         ulong refused = _ledger.NumberPayloads(1);
 
-        Reports("where its proposer was told", () => Apply(One, new LogEntry(EntryId.Of(1, 1), refused, 0, null)));
+        Reports("at the index and term assigned to its proposal", () =>
+            Apply(One, new LogEntry(EntryId.Of(1, 1), refused, 0, null))
+        );
     }
 
     [Fact]
@@ -72,12 +74,12 @@ public sealed class LedgerTests
         Propose(Entry(1, 1));
         ApplyAll(One, Entry(1, 1));
 
-        Reports("where its proposer was told", () => Apply(One, Entry(1, 2) with { Payload = 1 }));
+        Reports("at the index and term assigned to its proposal", () => Apply(One, Entry(1, 2) with { Payload = 1 }));
     }
 
     [Fact]
     public void An_unproposed_entry_is_reported() =>
-        Reports("only what was proposed", () => Apply(One, new LogEntry(EntryId.Of(1, 1), 99, 0, null)));
+        Reports("only proposed payloads", () => Apply(One, new LogEntry(EntryId.Of(1, 1), 99, 0, null)));
 
     [Fact]
     public void A_gap_is_reported()
@@ -92,16 +94,16 @@ public sealed class LedgerTests
     {
         _ledger.RecordCommitted(new LogIndex(7));
 
-        Reports("a read sees what was committed", () => Read(floor: 7, index: 6, served: 7));
+        Reports("a read must see every entry committed", () => Read(floor: 7, index: 6, served: 7));
     }
 
     [Fact]
     public void A_read_served_before_its_index_is_applied_is_reported() =>
-        Reports("once its index is applied", () => Read(floor: 5, index: 7, served: 6));
+        Reports("before its read index is applied", () => Read(floor: 5, index: 7, served: 6));
 
     [Fact]
     public void An_acknowledgement_of_an_uncommitted_entry_is_reported() =>
-        Reports("what is acknowledged is committed", () => _ledger.RecordAcknowledged(new LogIndex(1)));
+        Reports("an acknowledged write must be committed", () => _ledger.RecordAcknowledged(new LogIndex(1)));
 
     [Fact]
     public void A_diverging_state_is_reported()
@@ -109,8 +111,10 @@ public sealed class LedgerTests
         Propose(Entry(1, 1));
         ApplyAll(One, Entry(1, 1));
 
-        Reports("states at one index are equal", () => _ledger.CheckState(Two, new StateImage(new LogIndex(1), 42)));
-        Reports("no state is ahead", () => _ledger.CheckState(Two, new StateImage(new LogIndex(2), 42)));
+        Reports("states at the same index must be equal", () =>
+            _ledger.CheckState(Two, new StateImage(new LogIndex(1), 42))
+        );
+        Reports("a state must not be ahead", () => _ledger.CheckState(Two, new StateImage(new LogIndex(2), 42)));
     }
 
     private static LogEntry Entry(ulong term, ulong index) => new(EntryId.Of(term, index), index, 10, null);

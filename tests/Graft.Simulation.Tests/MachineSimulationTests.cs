@@ -15,12 +15,12 @@ public sealed class MachineSimulationTests
     public void A_machine_that_reads_the_clock_is_found() =>
         AssertFound(
             new Counter { Answer = static (total, _) => total + Environment.TickCount64 },
-            "the same commands bring the same answers"
+            "the same commands produce the same results"
         );
 
     [Fact]
     public void A_machine_whose_snapshots_lack_something_is_found() =>
-        AssertFound(new Counter { Saves = static _ => 0 }, "the same commands bring the same answers");
+        AssertFound(new Counter { Saves = static _ => 0 }, "the same commands produce the same results");
 
     [Fact]
     public void A_machine_whose_answers_depend_on_earlier_starts_is_found()
@@ -32,7 +32,7 @@ public sealed class MachineSimulationTests
                 long start = starts++;
                 return new Counter { Answer = (total, _) => total + start };
             },
-            "the same commands bring the same answers"
+            "the same commands produce the same results"
         );
     }
 

@@ -126,10 +126,7 @@ public sealed class NodeWorldTests
 
         GC.Collect();
 
-        Assert.False(
-            trace.IsAlive,
-            "The world holds its trace, and something that outlives the world holds the world."
-        );
+        Assert.False(trace.IsAlive, "The trace is still reachable, so a longer-lived object references the world.");
     }
 
     // A separate method, so that no references stay on the stack.

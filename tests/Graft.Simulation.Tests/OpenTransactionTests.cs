@@ -39,7 +39,7 @@ public sealed class OpenTransactionTests
         state.Run([(new ModelStep(StepKind.ReadRegister, 1), Value(7))], out wrong);
         Assert.Null(wrong);
         state.Run([(new ModelStep(StepKind.ReadRegister, 1), Value(0))], out wrong);
-        Assert.EndsWith("was answered '0', and '7' is right", wrong, StringComparison.Ordinal);
+        Assert.EndsWith("returned '0', but '7' was expected", wrong, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -49,7 +49,7 @@ public sealed class OpenTransactionTests
 
         new ModelState().Run([added, added], out string? wrong);
 
-        Assert.EndsWith("was answered 'row 5', and 'a rowid that is free' is right", wrong, StringComparison.Ordinal);
+        Assert.EndsWith("returned 'row 5', but 'an unused rowid' was expected", wrong, StringComparison.Ordinal);
     }
 
     private static SqlRows Value(long value) =>

@@ -79,7 +79,10 @@ public sealed class SqliteWorldTests
 
         GC.Collect();
 
-        Assert.False(trace.IsAlive, "The world holds its trace, and something that SQLite was given holds the world.");
+        Assert.False(
+            trace.IsAlive,
+            "The trace is still reachable, so an object passed to SQLite references the world."
+        );
     }
 
     // A separate method, so that no references stay on the stack.

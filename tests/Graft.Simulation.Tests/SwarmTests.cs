@@ -68,7 +68,7 @@ public sealed class SwarmTests
     {
         Assert.Null(Arguments.Parse(["--layer", "core", "--seeds", "1", "-p:PlantedBug=NoNoOp"], out string? problem));
 
-        Assert.Contains("has to come first", problem, StringComparison.Ordinal);
+        Assert.Contains("must be the first argument", problem, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -188,7 +188,7 @@ public sealed class CallerPromisesTests
                 await alone.Actor.ResolveAsync(new WriteId(default, Session: 7, Sequence: 1), TimeSpan.FromSeconds(1))
             );
 
-            Assert.StartsWith("The write may have taken effect, or not: ", unknown.Message, StringComparison.Ordinal);
+            Assert.StartsWith("The outcome of the write is unknown: ", unknown.Message, StringComparison.Ordinal);
             Assert.DoesNotContain("command", unknown.Message, StringComparison.Ordinal);
         });
 
@@ -295,7 +295,8 @@ public sealed class CallerPromisesTests
                 await cluster.StartAllAsync();
                 TestNode old = cluster.Leader;
 
-                // The followers receive the write and commit it under a new leader, without the old leader learning of it.
+                // The followers receive the write and commit it under a new leader, without the old leader learning of
+                // it.
                 cluster.Deafen(old);
                 Task<string> sent = old.WriteAsync("sent", new WriteOptions { Timeout = TimeSpan.FromMinutes(1) });
                 await cluster.UntilAsync(() =>
@@ -307,7 +308,7 @@ public sealed class CallerPromisesTests
                 cluster.Isolate(old, isCut: false);
 
                 UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(() => sent);
-                Assert.Contains("took a snapshot in place of the log", unknown.Message, StringComparison.Ordinal);
+                Assert.Contains("a snapshot has replaced the log", unknown.Message, StringComparison.Ordinal);
                 Assert.Equal(["sent", "after"], old.Machine.Applied);
             },
             settings: new GroupSettings { TrailingEntries = 0 }

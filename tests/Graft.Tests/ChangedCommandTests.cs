@@ -14,7 +14,7 @@ public sealed class ChangedCommandTests
         UnknownCommandException unread = Assert.Throws<UnknownCommandException>(change);
 
         Assert.Contains(named, unread.Message, StringComparison.Ordinal);
-        Assert.Contains("update the program of this node", unread.Message, StringComparison.Ordinal);
+        Assert.Contains("upgrade the application on this node", unread.Message, StringComparison.Ordinal);
         Assert.Contains("[JsonPropertyName]", unread.Message, StringComparison.Ordinal);
     }
 

@@ -59,7 +59,7 @@ public sealed class ClockJumpTests
             await world.World.DelayAsync(TimeSpan.FromSeconds(110));
 
             Assert.InRange(later - ahead, TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(11));
-            Assert.Contains("s ahead of the clocks", explained, StringComparison.Ordinal);
+            Assert.Contains("s ahead of the nodes' clocks", explained, StringComparison.Ordinal);
             await WriteForAsync(world, "a", seconds: 1);
         });
 

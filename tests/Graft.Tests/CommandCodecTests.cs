@@ -13,7 +13,7 @@ public sealed class CommandCodecTests
     {
         JsonException refused = Assert.ThrowsAny<JsonException>(write);
 
-        Assert.Contains("isn't proposed", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("was not proposed", refused.Message, StringComparison.Ordinal);
         Assert.Contains(type, refused.Message, StringComparison.Ordinal);
         Assert.Contains(advice, refused.Message, StringComparison.Ordinal);
     }
@@ -23,18 +23,18 @@ public sealed class CommandCodecTests
         {
             {
                 static () => Write<Order>(new Deposit(5)),
-                "is a Deposit and would come back as Order",
-                "[JsonDerivedType(typeof(Deposit), \"Deposit\")] on Order"
+                "has type Deposit but would be deserialized as Order",
+                "[JsonDerivedType(typeof(Deposit), \"Deposit\")] to Order"
             },
             { static () => Write(new Plain()), "Plain", "" },
             {
                 static () => Write<Base>(new Derived(5)),
-                "is a Derived and would come back as Base",
+                "has type Derived but would be deserialized as Base",
                 "[JsonDerivedType"
             },
             {
                 static () => Write(new Batch([new Base(), new Derived(5)])),
-                "Batch.Items[1] is a Derived",
+                "Batch.Items[1] has type Derived",
                 "[JsonDerivedType"
             },
             { static () => Write<Marked>(new Unmarked()), "Unmarked", "" },
@@ -50,7 +50,7 @@ public sealed class CommandCodecTests
             { static () => Write(new Unset("k")), "Unset.Name", "init" },
             {
                 static () => Write(new ReadOnlyList { Tags = { "a" } }),
-                "ReadOnlyList.Tags is written and not read again",
+                "ReadOnlyList.Tags has no public setter",
                 "init"
             },
             { static () => Write<string>(null!), "null", "" },

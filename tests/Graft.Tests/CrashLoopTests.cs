@@ -28,7 +28,7 @@ public sealed class CrashLoopTests
             {
                 ApplyHaltedException why = node.Group().Halted!;
                 Assert.Contains(
-                    $"nothing from entry {why.Index} on. Each time that it was applied the process ended",
+                    $"stopped applying the log at entry {why.Index}. Each time that it was applied the process ended",
                     why.Message,
                     StringComparison.Ordinal
                 );
@@ -197,7 +197,7 @@ public sealed class CrashLoopTests
             );
 
             Assert.Equal(RejectReason.SkipRefused, refused.Reason);
-            Assert.Contains("holds at no entry", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("is not halted at any entry", refused.Message, StringComparison.Ordinal);
         });
 
     // An invariant violation stops the node, not the process. The host then exits cleanly, and a supervisor would

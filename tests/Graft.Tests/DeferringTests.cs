@@ -40,7 +40,7 @@ public sealed class DeferringTests
             Assert.Equal(1, log.Count(1214));
             GroupStatus status = await ahead.Group().StatusAsync();
             Assert.InRange(status.ClockExcess, Year - TimeSpan.FromSeconds(1), Year + TimeSpan.FromSeconds(1));
-            Assert.Contains("Set the clock", status.Explain(), StringComparison.Ordinal);
+            Assert.Contains("Correct the clock", status.Explain(), StringComparison.Ordinal);
         });
 
     [Fact]

@@ -99,12 +99,12 @@ public sealed class FoundingTests
 
             NodeAddress place = NodeWorld.At("a");
             Assert.StartsWith(
-                $"Cluster {cluster} has {place} as the address of its member {lost}: ",
+                $"Cluster {cluster} lists {place} as the address of its member {lost}, and ",
                 second.AddressConflict,
                 StringComparison.Ordinal
             );
             Assert.Equal(
-                $"A node of cluster {second.Cluster} answers at the address of member {lost}, {place}.",
+                $"A node of cluster {second.Cluster} is responding at the address of member {lost}, {place}.",
                 first[0].AddressConflict
             );
 

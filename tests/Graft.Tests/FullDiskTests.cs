@@ -57,8 +57,8 @@ public sealed class FullDiskTests
                     cluster.Nodes.Any(static node => node.IsRunning && node.Actor.View.Role == Role.Leader)
                 );
 
-                // The follower has no space for the entries committed without it. Once it does, the remaining nodes form a
-                // write quorum again.
+                // The follower has no space for the entries committed without it. Once it does, the remaining nodes
+                // form a write quorum again.
                 disk.QuotaBytes = null;
                 await cluster.Leader.WriteAsync("behind it");
                 await cluster.UntilAsync(() =>

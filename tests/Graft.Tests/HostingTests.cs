@@ -33,16 +33,16 @@ public sealed class HostingTests
         Assert.Equal(isRight, result.Succeeded);
         Assert.Equal(
             !isRight,
-            result.FailureMessage?.StartsWith("Advertised must say", StringComparison.Ordinal) == true
+            result.FailureMessage?.StartsWith("Advertised must be set to", StringComparison.Ordinal) == true
         );
     }
 
     [Theory]
-    [InlineData("Graft:Join", "n1:7000", "is a list of addresses")]
+    [InlineData("Graft:Join", "n1:7000", "must be a list of addresses")]
     [InlineData("Graft:Jion:0", "n1:7000", "Did you mean Join?")]
     [InlineData("Graft:electiontimeot", "00:00:01", "Did you mean ElectionTimeout?")]
-    [InlineData("Graft:Colour", "red", "There are Advertised,")]
-    [InlineData("Graft:ElectionTimeout", "200", "would be 200 days")]
+    [InlineData("Graft:Colour", "red", "Valid options are Advertised,")]
+    [InlineData("Graft:ElectionTimeout", "200", "would be read as 200 days")]
     [InlineData("Graft:Tls:CertificatPath", "node.pem", "Did you mean CertificatePath?")]
     [InlineData("Graft:Tls:KeyPath", "node.key", null)]
     [InlineData("Graft:Join:0", "n1:7000", null)]
@@ -97,7 +97,7 @@ public sealed class HostingTests
     [InlineData("JoinAs", "Guest", "JoinAs must be Voter, Learner or Witness, but was 'Guest'.")]
     [InlineData("LogCacheBytes", "4294967296", "LogCacheBytes must be a 32-bit integer, but was '4294967296'.")]
     [InlineData("TrailingEntries", "-1", "TrailingEntries must be a non-negative integer, but was '-1'.")]
-    [InlineData("JoinTimeout", "5s", "JoinTimeout must be a time as hours:minutes:seconds, but was '5s'.")]
+    [InlineData("JoinTimeout", "5s", "JoinTimeout must be a duration as hours:minutes:seconds, but was '5s'.")]
     [InlineData("Tls:AllowsPlain", "1", "Tls:AllowsPlain must be true or false, but was '1'.")]
     public void A_value_of_the_wrong_type_is_rejected(string key, string value, string expected) =>
         Assert.Equal(expected, Assert.Throws<InvalidOperationException>(() => Bind(new() { [key] = value })).Message);
@@ -186,7 +186,7 @@ public sealed class HostingTests
             services.AddGraft<Machine, string, string>(section)
         );
 
-        Assert.StartsWith("AddGraft was called before", refused.Message, StringComparison.Ordinal);
+        Assert.StartsWith("AddGraft was already called", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

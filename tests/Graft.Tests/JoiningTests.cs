@@ -186,8 +186,8 @@ public sealed class JoiningTests
             };
             GraftNode founder = await world.StartAsync("a");
 
-            // The node waits because the groups it wants to join do not exist. Meanwhile it is added to a group whose state
-            // machine it cannot create.
+            // The node waits because the groups it wants to join do not exist. Meanwhile it is added to a group whose
+            // state machine it cannot create.
             Task<GraftNode> joining = world.StartAsync("b", "a");
             await world.World.UntilAsync(() => founder.Group().Members.Members.Length == 2, "it has joined the first");
             NodeId joiner = founder.Group().Members.Members.ToArray().Single(member => member.Id != founder.Id).Id;
@@ -265,8 +265,8 @@ public sealed class JoiningTests
             bool isFree = false;
             world.Others = (_, _) =>
             {
-                // Calls from another thread, as the network does. If that thread blocked on this one, the join would time
-                // out.
+                // Calls from another thread, as the network does. If that thread blocked on this one, the join would
+                // time out.
                 var other = new Thread(() => node!.Runtime.AllGroups());
                 other.Start();
                 isFree = other.Join(TimeSpan.FromSeconds(10));

@@ -30,7 +30,8 @@ public sealed class LongLogTests
                 await node.Group().WriteAsync(command, default, CancellationToken.None);
             }
 
-            // About 1,500 segments were written. The first snapshot is taken when their list fills a quarter of a segment.
+            // About 1,500 segments were written. The first snapshot is taken when their list fills a quarter of a
+            // segment.
             Assert.InRange(world.Disks["a"].ListFiles("log").Count, 2, 500);
         });
 

@@ -54,7 +54,7 @@ public sealed class MembersTests
             Assert.Equal(MembershipRefusal.IndexMismatch, late.Refusal);
             Assert.Equal(changed.Index, late.Index);
             Assert.Contains(
-                $"{changed.Index} by now, not that of index {second.Now.Index}",
+                $"has index {changed.Index}, but index {second.Now.Index} was expected",
                 late.Message,
                 StringComparison.Ordinal
             );
@@ -114,7 +114,7 @@ public sealed class MembersTests
             );
             Assert.Equal(MembershipRefusal.QuorumUnreachable, refused.Refusal);
             Assert.Contains(
-                $"1 of 2 voters answer ({dead} don't), and 2 are needed",
+                $"1 of 2 voters can be reached (unreachable: {dead}), and a quorum requires 2",
                 refused.Message,
                 StringComparison.Ordinal
             );
@@ -419,7 +419,7 @@ public sealed class MembersTests
             await world.StopAsync(name);
 
             Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(6));
-            Assert.Contains("couldn't leave", leaving.Parting, StringComparison.Ordinal);
+            Assert.Contains("failed to leave", leaving.Parting, StringComparison.Ordinal);
         });
 
     [Theory]

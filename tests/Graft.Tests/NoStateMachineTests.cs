@@ -14,7 +14,7 @@ public sealed class NoStateMachineTests
                 NodeWorld.WriteAsync(world.Nodes["b"], "x")
             );
 
-            Assert.Contains("call AddGraft with one", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("Register one with AddGraft", refused.Message, StringComparison.Ordinal);
             Assert.All(world.Nodes.Values, static node => Assert.Null(node.Group().Halted));
         });
 

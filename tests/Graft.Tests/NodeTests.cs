@@ -108,7 +108,7 @@ public sealed class NodeTests
                     .Group()
                     .TransferLeadershipAsync(leader.Id, default, CancellationToken.None)
             );
-            Assert.Contains("leads", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("is already the leader", refused.Message, StringComparison.Ordinal);
             Assert.Same(leader, world.Leader);
         });
 

@@ -44,7 +44,7 @@ public sealed class OldCopyTests
             );
 
             Assert.Contains(
-                "Empty the directory and let the node join as a new one.",
+                "Empty the directory and add the node as a new member.",
                 refused.Message,
                 StringComparison.Ordinal
             );

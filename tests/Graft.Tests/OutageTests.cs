@@ -19,7 +19,7 @@ public sealed class OutageTests
             );
             Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4));
             Assert.Equal(RejectReason.NoQuorum, refused.Reason);
-            Assert.Contains($"{missing} at c:4001 isn't connected: ", refused.Message, StringComparison.Ordinal);
+            Assert.Contains($"{missing} at c:4001 is not connected: ", refused.Message, StringComparison.Ordinal);
 
             // The outage is now known, so calls fail immediately.
             began = world.World.Time.Elapsed;
@@ -54,7 +54,7 @@ public sealed class OutageTests
 
             Assert.Equal("1:y", await patient);
             Assert.Equal(RejectReason.NoLeader, late.Reason);
-            Assert.Contains($"{missing} at c:4001 isn't connected: ", late.Message, StringComparison.Ordinal);
+            Assert.Contains($"{missing} at c:4001 is not connected: ", late.Message, StringComparison.Ordinal);
         });
 
     private static async Task<(GraftNode Left, NodeId Missing)> LoseQuorumAsync(NodeWorld world)

@@ -97,7 +97,7 @@ public sealed class RecoveryTests
             RecoveryRefusedException refused = Assert.Throws<RecoveryRefusedException>(() =>
                 ClusterRecovery.Recover(world.Disks[deposed], one, new RecoveryOptions { Drawn = 7 })
             );
-            Assert.Contains($"Recover {one[0].Node} instead", refused.Message, StringComparison.Ordinal);
+            Assert.Contains($"Recover from {one[0].Node} instead", refused.Message, StringComparison.Ordinal);
             Assert.Equal(other[0], ClusterRecovery.Inspect(world.Disks[deposed])[0]);
             ImmutableArray<SurvivorState> recovered = ClusterRecovery.Recover(
                 world.Disks[chosen],
@@ -153,7 +153,8 @@ public sealed class RecoveryTests
                 await world.StopAsync("b");
                 node = await world.StartAsync("b");
                 Assert.EndsWith(
-                    $"kept9,{string.Join(',', Enumerable.Range(1, (int)recoveries).Select(number => $"after{number}"))}",
+                    "kept9,"
+                        + string.Join(',', Enumerable.Range(1, (int)recoveries).Select(number => $"after{number}")),
                     await NodeWorld.ReadAsync(node),
                     StringComparison.Ordinal
                 );
@@ -281,7 +282,7 @@ public sealed class RecoveryTests
             refused = Assert.Throws<RecoveryRefusedException>(() =>
                 ClusterRecovery.Recover(world.Disks["a"], [stranger])
             );
-            Assert.Contains("no member", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("is not a member", refused.Message, StringComparison.Ordinal);
         });
 
     [Fact]
@@ -373,7 +374,7 @@ public sealed class RecoveryTests
             RecoveryRefusedException refused = Assert.Throws<RecoveryRefusedException>(() =>
                 ClusterRecovery.Follow(world.Disks["c"], recovered)
             );
-            Assert.Contains("wasn't named", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("was not listed as a survivor", refused.Message, StringComparison.Ordinal);
         });
 
     [Fact]
@@ -566,7 +567,8 @@ public sealed class RecoveryTests
             Assert.DoesNotContain("instead", refused.Message, StringComparison.Ordinal);
             Assert.Contains($"can't be recovered from {witness[0].Node}", refused.Message, StringComparison.Ordinal);
             Assert.Contains(
-                $"accept the loss of what lies between {ClusterRecovery.Inspect(world.Disks["a"])[0].Last} and {witness[0].Last}",
+                $"accept the loss of the entries between {ClusterRecovery.Inspect(world.Disks["a"])[0].Last} and "
+                    + $"{witness[0].Last}",
                 refused.Message,
                 StringComparison.Ordinal
             );
@@ -581,7 +583,7 @@ public sealed class RecoveryTests
             refused = Assert.Throws<RecoveryRefusedException>(() =>
                 ClusterRecovery.Follow(world.Disks["w"], recovered)
             );
-            Assert.Contains("Wipe its directory", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("Wipe its data directory", refused.Message, StringComparison.Ordinal);
 
             GraftNode first = await world.StartAsync("a");
             Assert.Equal("4:after", await NodeWorld.WriteAsync(first, "after"));
@@ -639,12 +641,12 @@ public sealed class RecoveryTests
         });
 
         Assert.Contains(
-            "no group",
+            "contains no groups",
             Assert.Throws<RecoveryRefusedException>(() => ClusterRecovery.Inspect(disk)).Message,
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "no group",
+            "contains no groups",
             Assert.Throws<RecoveryRefusedException>(() => ClusterRecovery.Recover(disk, [])).Message,
             StringComparison.Ordinal
         );

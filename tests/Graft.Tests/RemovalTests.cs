@@ -37,7 +37,7 @@ public sealed class RemovalTests
             ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(back));
             Assert.Equal(RejectReason.Removed, unread.Reason);
             Assert.Contains(
-                $"by the configuration at index {index}; ask a member",
+                $"by the configuration at index {index}. Send the request to a current member",
                 unread.Message,
                 StringComparison.Ordinal
             );

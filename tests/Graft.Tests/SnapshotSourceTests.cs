@@ -188,8 +188,8 @@ public sealed class SnapshotSourceTests
                 "its state is found to be wrong"
             );
 
-            // Only "c" has a correct snapshot within reach of the log of "b". The leader's log then starts after the end of
-            // that of "b".
+            // Only "c" has a correct snapshot within reach of the log of "b". The leader's log then starts after the
+            // end of that of "b".
             await NodeWorld.WriteAsync(world.Leader, "two");
             await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
             await world.Nodes["c"].Group().TakeSnapshotAsync();

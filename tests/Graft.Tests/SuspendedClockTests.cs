@@ -32,7 +32,7 @@ public sealed class SuspendedClockTests
             Assert.Equal(
                 isHalting,
                 world.Leader.Notes.Any(static note =>
-                    note.Contains("stands still while the machine sleeps", StringComparison.Ordinal)
+                    note.Contains("stops while the machine is suspended", StringComparison.Ordinal)
                 )
             );
         });

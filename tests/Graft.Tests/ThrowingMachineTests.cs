@@ -88,7 +88,7 @@ public sealed class ThrowingMachineTests
                 await world.World.UntilAsync(
                     () =>
                         world.Nodes.Values.All(static node =>
-                            node.Group().Halted!.Message.Contains("Start this node again", StringComparison.Ordinal)
+                            node.Group().Halted!.Message.Contains("Restart this node", StringComparison.Ordinal)
                         ),
                     "all ask for a start"
                 );
@@ -126,7 +126,7 @@ public sealed class ThrowingMachineTests
             GraftException told = await Assert.ThrowsAnyAsync<GraftException>(() =>
                 world.Nodes["a"].Group().SkipAsync(entry, default, CancellationToken.None)
             );
-            Assert.Contains("Start this node again", told.Message, StringComparison.Ordinal);
+            Assert.Contains("Restart this node", told.Message, StringComparison.Ordinal);
             await world.World.UntilAsync(() => world.Nodes.Values.All(AsksForStart), "all ask for a start");
             foreach (string name in disks.Keys)
             {
@@ -143,7 +143,7 @@ public sealed class ThrowingMachineTests
             Assert.Equal("one,two", await NodeWorld.ReadAsync(world.Nodes["c"]));
 
             static bool AsksForStart(GraftNode node) =>
-                node.Group().Halted!.Message.Contains("Start this node again", StringComparison.Ordinal);
+                node.Group().Halted!.Message.Contains("Restart this node", StringComparison.Ordinal);
         });
 
     // Each node has then applied the entry by the time it reaches the skip in the log.

@@ -33,18 +33,18 @@ public sealed class TypedNodeTests
             );
             await world.World.UntilAsync(
                 () => (banks["a"].Total, banks["b"].Total) == (13, 13),
-                "the new programs have carried out all of it"
+                "the upgraded nodes have applied every command"
             );
             Assert.Equal(5, banks["c"].Total);
             Assert.Contains(
-                "update the program of this node",
+                "upgrade the application on this node",
                 world.Nodes["c"].Group().Halted!.Message,
                 StringComparison.Ordinal
             );
             await world.StopAsync("c");
             updated.Add("c");
             await world.StartAsync("c");
-            await world.World.UntilAsync(() => banks["c"].Total == 13, "the new program goes on from there");
+            await world.World.UntilAsync(() => banks["c"].Total == 13, "the upgraded node resumes applying");
             Assert.Null(world.Nodes["c"].Group().Halted);
         });
 
@@ -64,7 +64,7 @@ public sealed class TypedNodeTests
             await ProposeAsync<NewOrder>(world.Nodes["b"], new NewDeposit(5));
 
             Assert.Equal(RejectReason.Malformed, refused.Reason);
-            Assert.Contains("update the node that leads", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("update the leader first", refused.Message, StringComparison.Ordinal);
             await world.World.UntilAsync(() => banks.Values.All(static bank => bank.Total == 5), "all have the same");
         });
 

@@ -71,7 +71,7 @@ internal sealed class WorldContext : SynchronizationContext
     {
         if (Environment.CurrentManagedThreadId != _thread)
         {
-            _foreign ??= $"A continuation came from another thread.\n{Environment.StackTrace}";
+            _foreign ??= $"A continuation was posted from another thread.\n{Environment.StackTrace}";
         }
 
         lock (_ready)
@@ -81,7 +81,7 @@ internal sealed class WorldContext : SynchronizationContext
     }
 
     public override void Send(SendOrPostCallback d, object? state) =>
-        throw new NotSupportedException("Nothing may wait for the loop.");
+        throw new NotSupportedException("Blocking on the event loop is not supported.");
 
     public override SynchronizationContext CreateCopy() => this;
 
@@ -106,17 +106,14 @@ internal sealed class WorldContext : SynchronizationContext
             if (_ready.Count > 0)
             {
                 RunOne();
-                Assert.True(
-                    ++busy < BusyMax,
-                    $"Somebody is busy without end: {BusyMax} steps, and nobody has waited for the clock."
-                );
+                Assert.True(++busy < BusyMax, $"Livelock: {BusyMax} steps ran without waiting for the clock.");
             }
             else
             {
                 busy = 0;
                 List<Action> due = Time.MoveToNext();
-                Assert.True(due.Count > 0, "The story waits, and nothing is left that could happen.");
-                Assert.True(Time.Elapsed <= limit, $"The story isn't over after {Time.Elapsed}.");
+                Assert.True(due.Count > 0, "Deadlock: the test is waiting, but no work or timer is pending.");
+                Assert.True(Time.Elapsed <= limit, $"The test has not finished after {Time.Elapsed}.");
                 foreach (Action action in due)
                 {
                     Post(static action => ((Action)action!)(), action);

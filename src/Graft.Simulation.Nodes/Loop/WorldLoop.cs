@@ -232,7 +232,7 @@ internal sealed class WorldLoop
                     .Select(static each => $"{each.Key} ({each.Value})")
             );
             Fail(
-                $"not so: no process livelocks: {TurnsMax} turns ran within one simulated second, the last "
+                $"invariant violated: no process livelocks: {TurnsMax} turns ran within one simulated second, the last "
                     + $"{TurnsNamed} mostly in {most}"
             );
         }

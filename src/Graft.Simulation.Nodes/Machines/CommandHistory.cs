@@ -227,7 +227,7 @@ internal sealed class CommandHistory(WorldLoop loop)
     {
         if (!holds)
         {
-            loop.Fail($"not so: {rule}");
+            loop.Fail($"invariant violated: {rule}");
         }
     }
 

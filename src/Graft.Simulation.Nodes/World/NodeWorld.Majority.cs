@@ -58,7 +58,8 @@ public sealed partial class NodeWorld
         else if (_servedAt < since && FindMajority(since) is { } majority)
         {
             _loop.Fail(
-                "not so: a majority that is up, connected and intact must have a leader with all acknowledged "
+                "invariant violated: a majority that is up, connected and intact must have a leader with "
+                    + "all acknowledged "
                     + $"writes within {ElectionTimeouts} election timeouts: "
                     + $"{string.Join(", ", majority.Select(static node => node.Name))} have had no such leader "
                     + $"since {new TimeSpan(_servedAt)} ({Describe()})"

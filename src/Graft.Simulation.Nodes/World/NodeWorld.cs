@@ -165,7 +165,8 @@ public sealed partial class NodeWorld
             if (_loop.Elapsed > limit)
             {
                 _loop.Fail(
-                    $"not so: within {HealTime.TotalSeconds} s without new faults, {expectation} ({Describe()})"
+                    $"invariant violated: within {HealTime.TotalSeconds} s without new faults, {expectation} "
+                        + $"({Describe()})"
                 );
             }
 

@@ -18,7 +18,7 @@ internal static class Violation
     {
         if (!holds)
         {
-            Fail($"not so: {rule} ({left}; {right})");
+            Fail($"invariant violated: {rule} ({left}; {right})");
         }
     }
 

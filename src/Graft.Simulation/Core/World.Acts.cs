@@ -488,7 +488,7 @@ public sealed partial class World
     {
         if (!holds)
         {
-            Violation.Fail($"not so: {rule}{(detail is null ? "" : $" ({detail})")}{DescribeAll()}");
+            Violation.Fail($"invariant violated: {rule}{(detail is null ? "" : $" ({detail})")}{DescribeAll()}");
         }
     }
 

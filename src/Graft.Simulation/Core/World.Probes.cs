@@ -44,14 +44,15 @@ public sealed partial class World
                 // Corruption is only detected at startup, which begins a new incarnation. Within one incarnation,
                 // simulated disks never lose data.
                 Violation.Fail(
-                    $"not so: a node must not lose acknowledged entries within one incarnation ({node.Id}; {m})"
+                    "invariant violated: a node must not lose acknowledged entries within one incarnation "
+                        + $"({node.Id}; {m})"
                 );
                 break;
             case StepOutcome.SecondLeader
             or StepOutcome.ContradictsCommitted
             or StepOutcome.Malformed
             or StepOutcome.FromSelf:
-                Violation.Fail($"not so: a correct node must never send this message ({outcome}: {m})");
+                Violation.Fail($"invariant violated: a correct node must never send this message ({outcome}: {m})");
                 break;
             default:
                 break;
@@ -372,14 +373,16 @@ public sealed partial class World
         {
             // In this simulation, a witness always stays a witness.
             Violation.Fail(
-                $"not so: a member's log type must match its role as witness or full member ({leader.Id}; {member})"
+                "invariant violated: a member's log type must match its role as witness or full member "
+                    + $"({leader.Id}; {member})"
             );
         }
 
         if (member.State == ProgressState.Suspect)
         {
             Violation.Fail(
-                $"not so: a follower must not reject entries that it has already acknowledged ({leader.Id}; {member})"
+                "invariant violated: a follower must not reject entries that it has already acknowledged "
+                    + $"({leader.Id}; {member})"
             );
         }
     }

@@ -31,7 +31,8 @@ internal sealed partial class LabNarrator
         RaftCore core = node.Core;
         _seen[node.Id] = Standing.Of(core);
         Say(
-            $"{node.Id} starts as {node.Disk.Incarnation} in {core.Term}, log {Describe(core.Log)}, commit {core.CommitIndex}"
+            $"{node.Id} starts as {node.Disk.Incarnation} in {core.Term}, log {Describe(core.Log)}, commit "
+                + $"{core.CommitIndex}"
         );
     }
 
@@ -86,7 +87,8 @@ internal sealed partial class LabNarrator
         Say(
             read.Outcome != ReadOutcome.Confirmed
                 ? $"{node} gives read {read.Id.Value} up: {Words(read.Outcome)}"
-                : $"{node} serves read {read.Id.Value} at {read.Index}{(read.Level == ReadLevel.Lease ? " under the lease" : "")}"
+                : $"{node} serves read {read.Id.Value} at "
+                    + $"{read.Index}{(read.Level == ReadLevel.Lease ? " under the lease" : "")}"
         );
 
     internal void Ended(NodeId node, in TransferResult transfer) => Say($"{node} ends the {transfer}");
@@ -118,7 +120,8 @@ internal sealed partial class LabNarrator
         if (order.Install is { } snapshot)
         {
             Say(
-                $"{id} installs the snapshot {snapshot.Last}{(order.ResetLog ? " in place of its log" : " and keeps its log")}"
+                $"{id} installs the snapshot "
+                    + $"{snapshot.Last}{(order.ResetLog ? " in place of its log" : " and keeps its log")}"
             );
         }
 

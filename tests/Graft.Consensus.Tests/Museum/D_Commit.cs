@@ -7,7 +7,8 @@ namespace Graft.Consensus.Tests.Museum;
 /// </summary>
 public sealed class D_Commit
 {
-    [Fact] // D01: an entry of an old term was committed by counting copies (thesis figure 3.7; logcabin#44, canonical#302).
+    // D01: an entry of an old term was committed by counting copies (thesis figure 3.7; logcabin#44, canonical#302).
+    [Fact]
     public void An_entry_of_an_earlier_term_is_not_committed_by_counting()
     {
         var lab = new ScriptedCluster(1, 2, 3, 4, 5);

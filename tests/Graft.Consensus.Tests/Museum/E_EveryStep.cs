@@ -87,7 +87,8 @@ public sealed class E_EveryStep
         return data;
     }
 
-    [Theory] // E05, E22, E24, A24: the joint or appended configuration was lost in a restart (etcd e515a67, camunda#57389).
+    // E05, E22, E24, A24: the joint or appended configuration was lost in a restart (etcd e515a67, camunda#57389).
+    [Theory]
     [MemberData(nameof(ChangesAndVictims))]
     public void A_node_that_crashes_at_any_step_recovers_its_configuration_and_the_change_completes(
         string name,

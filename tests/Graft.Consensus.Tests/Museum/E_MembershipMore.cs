@@ -50,7 +50,8 @@ public sealed class E_MembershipMore
         AssertFolded(lab[1]);
     }
 
-    [Fact] // E14: a new leader started from the committed configuration though its log held a newer one (NuRaft 81472da).
+    // E14: a new leader started from the committed configuration though its log held a newer one (NuRaft 81472da).
+    [Fact]
     public void A_new_leader_counts_the_uncommitted_configuration_of_its_log()
     {
         var lab = new ScriptedCluster(Membership.Of([Voter(1), Voter(2), Voter(3), Learner(4), Learner(5)]));

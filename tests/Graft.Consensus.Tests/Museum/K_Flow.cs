@@ -73,7 +73,8 @@ public sealed class K_Flow
         );
     }
 
-    [Theory] // K05: an entry above the transport's limit was accepted, and no leader could ever send it (ArcadeDB#4743).
+    // K05: an entry above the transport's limit was accepted, and no leader could ever send it (ArcadeDB#4743).
+    [Theory]
     [InlineData(999, ProposalRefusal.None)]
     [InlineData(1000, ProposalRefusal.None)]
     [InlineData(1001, ProposalRefusal.EntryTooLarge)]

@@ -94,7 +94,7 @@ public sealed class M_Identity
 
         Assert.Equal(StepOutcome.LostAcknowledged, outcome);
         Assert.Equal(ProgressState.Suspect, D_Repair.Member(lab, 2).State);
-        Assert.Contains("no longer holds", lab[1].Core.Status(lab.Now).Explain(), StringComparison.Ordinal);
+        Assert.Contains("no longer has entries", lab[1].Core.Status(lab.Now).Explain(), StringComparison.Ordinal);
     }
 
     [Fact] // M02: a node of one cluster was joined to another, and their histories mixed (NuRaft f51ca25, rqlite#2087).
@@ -190,7 +190,11 @@ public sealed class M_Identity
             (ProgressState.Unfit, MemberRole.Joining),
             (D_Repair.Member(lab, 3).State, D_Repair.Member(lab, 3).Member.Role)
         );
-        Assert.Contains("a new id and an empty disk", lab[1].Core.Status(lab.Now).Explain(), StringComparison.Ordinal);
+        Assert.Contains(
+            "a new ID and an empty data directory",
+            lab[1].Core.Status(lab.Now).Explain(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(TransferRefusal.NotEligible, lab.Transfer(1, 3));
         Assert.Equal(
             MembershipRefusal.NotCaughtUp,

@@ -2,7 +2,9 @@ using static Graft.Consensus.Tests.Paper.SingleCore;
 
 namespace Graft.Consensus.Tests.Paper;
 
-/// <summary>Thesis §3.5 (log replication), §3.6.2 (committing entries from previous terms), §3.7 (crashes), §3.8 (durability).</summary>
+/// <summary>
+/// Thesis §3.5 (log replication), §3.6.2 (committing entries from previous terms), §3.7 (crashes), §3.8 (durability).
+/// </summary>
 public sealed class Chapter3_Replication
 {
     [Theory] // §3.5: the consistency check

@@ -2,7 +2,9 @@ using static Graft.Consensus.Tests.Paper.SingleCore;
 
 namespace Graft.Consensus.Tests.Paper;
 
-/// <summary>Thesis §9.6 (preventing disruptions when a server rejoins the cluster), §4.2.3 (disruptive servers).</summary>
+/// <summary>
+/// Thesis §9.6 (preventing disruptions when a server rejoins the cluster), §4.2.3 (disruptive servers).
+/// </summary>
 public sealed class Chapter9_PreVote
 {
     [Fact] // §9.6: the term is raised only once a majority would grant a vote

@@ -117,7 +117,11 @@ public sealed class LogKindTests
 
         MemberStatus member = leader.Core.Status(leader.Now).Members.Single(member => member.Member.Id == Two);
         Assert.Equal((ProgressState.Unfit, LogIndex.Zero), (member.State, member.Match));
-        Assert.Contains("n2 was a witness", leader.Core.Status(leader.Now).Explain(), StringComparison.Ordinal);
+        Assert.Contains(
+            "n2 was previously a witness",
+            leader.Core.Status(leader.Now).Explain(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(1UL, leader.Core.CommitIndex.Value);
         Assert.Empty(leader.All(MessageKind.AppendEntries, Two));
         Assert.Equal(TransferRefusal.NotEligible, leader.Transfer(Two));

@@ -40,7 +40,8 @@ internal sealed partial class ScriptRunner
                 bool isTaken = lab.Snapshot(holder.Id.Value, command.Number("trailing") ?? 0);
                 Say(
                     isTaken
-                        ? $"{holder.Id} has the snapshot {holder.Disk.Snapshot!.Snapshot.Last}, log {LabNarrator.Describe(holder.Core.Log)}"
+                        ? $"{holder.Id} has the snapshot {holder.Disk.Snapshot!.Snapshot.Last}, log "
+                            + $"{LabNarrator.Describe(holder.Core.Log)}"
                         : $"{holder.Id} has nothing new to take a snapshot of"
                 );
                 return true;

@@ -19,8 +19,8 @@ namespace Graft.Consensus.Tests.Scenarios;
 /// snapshot 1 [trailing=] | fetch 3 [bytes=] | fetch 3 fails
 /// read 1 [level=linearizable|lease] [timeout=] | transfer 1 [to=2] [timeout=]
 /// change 1 [add= addlearner= addwitness= promote= demote= remove=] [expect=]
-/// forge kind= from= to= term= [cluster= at= entry=5@t2 last= entries= commit= round= sequence= life= tolife= granted reason=]
-/// status 1 | log 1|all | members 1|all | state
+/// forge kind= from= to= term= [cluster= at= entry=5@t2 last= entries= commit= round= sequence= life= tolife= granted
+/// reason=] status 1 | log 1|all | members 1|all | state
 /// </code>
 /// </remarks>
 internal sealed partial class ScriptRunner(string file)

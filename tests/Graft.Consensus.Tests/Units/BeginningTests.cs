@@ -11,56 +11,62 @@ public sealed class BeginningTests
         new()
         {
             {
-                "ElectionTimeout (00:00:00) must be above 0 and below a day.",
+                "ElectionTimeout (00:00:00) must be positive and less than one day.",
                 () => Options(electionTimeout: TimeSpan.Zero)
             },
             {
-                "ElectionTimeout (1.00:00:00) must be above 0 and below a day.",
+                "ElectionTimeout (1.00:00:00) must be positive and less than one day.",
                 () => Options(electionTimeout: TimeSpan.FromDays(1))
             },
-            { "Incarnation (i0) must be 1 or more: zero means that it isn't known.", () => Options(incarnation: 0) },
             {
-                "HeartbeatInterval (00:00:00.1010000) must be above 0 and at most a fifth of ElectionTimeout (00:00:00.5000000), "
-                    + "or one lost packet starts an election.",
+                "Incarnation (i0) must be at least 1. Zero is reserved for an unknown incarnation.",
+                () => Options(incarnation: 0)
+            },
+            {
+                "HeartbeatInterval (00:00:00.1010000) must be positive and at most one fifth of ElectionTimeout "
+                    + "(00:00:00.5000000), "
+                    + "so that a lost packet does not trigger an election.",
                 () => Options(heartbeat: TimeSpan.FromMilliseconds(101))
             },
             {
-                "HeartbeatInterval (00:00:00) must be above 0 and at most a fifth of ElectionTimeout (00:00:00.5000000), "
-                    + "or one lost packet starts an election.",
+                "HeartbeatInterval (00:00:00) must be positive and at most one fifth of ElectionTimeout "
+                    + "(00:00:00.5000000), "
+                    + "so that a lost packet does not trigger an election.",
                 () => Options(heartbeat: TimeSpan.Zero)
             },
-            { "ClockDriftPerMille (-1) must lie in 0..500.", () => Limits(drift: -1) },
-            { "ClockDriftPerMille (501) must lie in 0..500.", () => Limits(drift: 501) },
-            { "MessageBytesMax (0) must be above 0.", () => Limits(messageBytes: 0) },
-            { "MessageEntriesMax (0) must be above 0.", () => Limits(messageEntries: 0) },
-            { "WindowMessagesMax (0) must be above 0.", () => Limits(windowMessages: 0) },
-            { "WindowBytesMax (0) must be above 0.", () => Limits(windowBytes: 0) },
-            { "WindowEntriesMax (-3) must be above 0.", () => Limits(windowEntries: -3) },
-            { "EntryBytesMax (0) must be above 0.", () => Limits(entryBytes: 0) },
+            { "ClockDriftPerMille (-1) must be between 0 and 500.", () => Limits(drift: -1) },
+            { "ClockDriftPerMille (501) must be between 0 and 500.", () => Limits(drift: 501) },
+            { "MessageBytesMax (0) must be positive.", () => Limits(messageBytes: 0) },
+            { "MessageEntriesMax (0) must be positive.", () => Limits(messageEntries: 0) },
+            { "WindowMessagesMax (0) must be positive.", () => Limits(windowMessages: 0) },
+            { "WindowBytesMax (0) must be positive.", () => Limits(windowBytes: 0) },
+            { "WindowEntriesMax (-3) must be positive.", () => Limits(windowEntries: -3) },
+            { "EntryBytesMax (0) must be positive.", () => Limits(entryBytes: 0) },
             {
-                "UncommittedBytesMax (7) must be at least EntryBytesMax (8), or that entry could never be proposed.",
+                "UncommittedBytesMax (7) must be at least EntryBytesMax (8), so that an entry of the maximum size "
+                    + "can be proposed.",
                 () => Limits(entryBytes: 8, uncommittedBytes: 7)
             },
-            { "UncommittedEntriesMax (0) must lie in 1..16777216.", () => Limits(uncommittedEntries: 0) },
+            { "UncommittedEntriesMax (0) must be between 1 and 16777216.", () => Limits(uncommittedEntries: 0) },
             {
-                "UncommittedEntriesMax (16777217) must lie in 1..16777216.",
+                "UncommittedEntriesMax (16777217) must be between 1 and 16777216.",
                 () => Limits(uncommittedEntries: 16_777_217)
             },
-            { "ReadsPendingMax (0) must be above 0.", () => Limits(reads: 0) },
-            { "CommitNoticeDelay (-00:00:01) must be 0 or more.", () => Waits(notice: TimeSpan.FromSeconds(-1)) },
-            { "SnapshotStallTimeout (00:00:00) must be above 0.", () => Waits(snapshot: TimeSpan.Zero) },
-            { "DiskStallTimeout (00:00:00) must be above 0.", () => Waits(disk: TimeSpan.Zero) },
+            { "ReadsPendingMax (0) must be positive.", () => Limits(reads: 0) },
+            { "CommitNoticeDelay (-00:00:01) must not be negative.", () => Waits(notice: TimeSpan.FromSeconds(-1)) },
+            { "SnapshotStallTimeout (00:00:00) must be positive.", () => Waits(snapshot: TimeSpan.Zero) },
+            { "DiskStallTimeout (00:00:00) must be positive.", () => Waits(disk: TimeSpan.Zero) },
         };
 
     public static TheoryData<string, RestoredState> BadStates =>
         new()
         {
             {
-                "The log starts behind 5@t2, but no snapshot covers what lies before.",
+                "The log starts after entry 5@t2, but no snapshot covers the earlier entries.",
                 new() { LogStart = EntryId.Of(2, 5), HardState = Hard(2) }
             },
             {
-                "The log starts behind 5@t2, but no snapshot covers what lies before.",
+                "The log starts after entry 5@t2, but no snapshot covers the earlier entries.",
                 new()
                 {
                     LogStart = EntryId.Of(2, 5),
@@ -69,50 +75,58 @@ public sealed class BeginningTests
                 }
             },
             {
-                "The run [2..3]@t1 doesn't continue the log that ends at 0@t0.",
+                "The entries [2..3]@t1 are not a valid continuation of the log, which ends at 0@t0.",
                 new() { Log = [Run(1, 2, 3)], HardState = Hard(1) }
             },
             {
-                "The run [3..2]@t1 doesn't continue the log that ends at 2@t1.",
+                "The entries [3..2]@t1 are not a valid continuation of the log, which ends at 2@t1.",
                 new() { Log = [Run(1, 1, 2), Run(1, 3, 2)], HardState = Hard(1) }
             },
             {
-                "The run [3..4]@t1 doesn't continue the log that ends at 2@t2.",
+                "The entries [3..4]@t1 are not a valid continuation of the log, which ends at 2@t2.",
                 new() { Log = [Run(2, 1, 2), Run(1, 3, 4)], HardState = Hard(2) }
             },
             {
-                "The run [4..4]@t2 doesn't continue the log that ends at 2@t1.",
+                "The entries [4..4]@t2 are not a valid continuation of the log, which ends at 2@t1.",
                 new() { Log = [Run(1, 1, 2), Run(2, 4, 4)], HardState = Hard(2) }
             },
             {
-                "The run [1..1]@t0 doesn't continue the log that ends at 0@t0.",
+                "The entries [1..1]@t0 are not a valid continuation of the log, which ends at 0@t0.",
                 new() { Log = [Run(0, 1, 1)], HardState = Hard(1) }
             },
             {
-                "The stored term t1 is below the last entry 2@t2: the log was written before the term.",
+                "The stored term t1 is lower than the term of the last entry (2@t2). "
+                    + "The term must be persisted before the entries of that term.",
                 new() { Log = [Run(2, 1, 2)], HardState = Hard(1) }
             },
             {
-                "The configuration at the log's start was appended at 1, above it.",
+                "The index of the configuration at the start of the log (1) must not be greater than the "
+                    + "log's start index.",
                 new() { MembershipAtStart = (new LogIndex(1), Membership.Of(1)), HardState = Hard(1) }
             },
-            { "The configuration at 3 isn't in the log (0..2] or out of order.", State((3, Membership.Of(1))) },
             {
-                "The configuration at 1 isn't in the log (0..2] or out of order.",
+                "The configuration at index 3 is out of order or outside the log's range (0..2].",
+                State((3, Membership.Of(1)))
+            },
+            {
+                "The configuration at index 1 is out of order or outside the log's range (0..2].",
                 State((2, Membership.Of(1)), (1, Membership.Of(1)))
             },
-            { "The configuration at 0 isn't in the log (0..2] or out of order.", State((0, Membership.Of(1))) },
-            { "The configuration at 2 has no voters.", State((2, Membership.Empty)) },
             {
-                "The log reaches 2, but the hard state doesn't say whether it has payloads.",
+                "The configuration at index 0 is out of order or outside the log's range (0..2].",
+                State((0, Membership.Of(1)))
+            },
+            { "The configuration at index 2 has no voters.", State((2, Membership.Empty)) },
+            {
+                "The log extends to index 2, but the hard state does not specify the log kind (full or headers-only).",
                 new() { Log = [Run(1, 1, 2)], HardState = Hard(1) with { Log = LogKind.Undecided } }
             },
             {
-                "The log reaches 4, but the hard state doesn't say whether it has payloads.",
+                "The log extends to index 4, but the hard state does not specify the log kind (full or headers-only).",
                 new() { Snapshot = At(2, 4), HardState = Hard(2) with { Log = LogKind.Undecided } }
             },
             {
-                "The configuration at 2 has more than 1024 members.",
+                "The configuration at index 2 has more than 1024 members.",
                 State((2, Membership.Of([.. Enumerable.Range(1, 1025).Select(id => (ulong)id)])))
             },
         };

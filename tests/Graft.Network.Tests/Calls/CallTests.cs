@@ -172,7 +172,11 @@ public sealed class CallTests
 
             await Assert.ThrowsAsync<CallUnansweredException>(() => first);
             await Assert.ThrowsAsync<CallNotSentException>(() => second);
-            Assert.Contains("Nothing was heard for 3 s.", calls.WhyClosed, StringComparison.Ordinal);
+            Assert.Contains(
+                "The connection timed out: the peer did not respond for 3 s.",
+                calls.WhyClosed,
+                StringComparison.Ordinal
+            );
             town.Network.Heal("client", "h2");
             await calls.DisposeAsync();
             await town.World.DelayAsync(TimeSpan.FromSeconds(5));

@@ -30,7 +30,7 @@ public sealed class FrameTests
             FrameReader reader = ReaderOf(frame[..length]);
 
             Assert.False(await reader.MoveNextAsync());
-            Assert.Equal("The connection ended in the middle of a frame.", reader.Error);
+            Assert.Equal("The connection was closed in the middle of a frame.", reader.Error);
         }
     }
 
@@ -86,7 +86,7 @@ public sealed class FrameTests
         Assert.False(await reader.MoveNextAsync());
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
-        Assert.Contains("are allowed", reader.Error, StringComparison.Ordinal);
+        Assert.Contains("exceeds the limit", reader.Error, StringComparison.Ordinal);
     }
 
     [Fact]

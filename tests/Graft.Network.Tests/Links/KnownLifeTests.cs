@@ -112,7 +112,8 @@ public sealed class KnownLifeTests
 
         Assert.Equal(RefusalCode.OtherNode, refusal!.Code);
         Assert.Equal(
-            "You expect a node without data, which waits for a cluster; this one belongs to a cluster.",
+            "Expected a node that has no data and is waiting for a cluster, but the node at this address already "
+                + "belongs to a cluster.",
             refusal.Text
         );
     }

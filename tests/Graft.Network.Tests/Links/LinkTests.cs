@@ -88,7 +88,11 @@ public sealed class LinkTests
 
             await town.World.DelayAsync(TimeSpan.FromSeconds(4));
             Assert.Equal(10, link.Status.Drops);
-            Assert.Contains("Nobody listens on h2:7000", link.Status.LastError, StringComparison.Ordinal);
+            Assert.Contains(
+                "Can't connect to h2:7000: Connection refused.",
+                link.Status.LastError,
+                StringComparison.Ordinal
+            );
             host.Only(NetworkEventKind.LinkFailed);
 
             await town.StartAsync(2);
@@ -140,8 +144,11 @@ public sealed class LinkTests
             await town.World.DelayAsync(TimeSpan.FromSeconds(4));
 
             await town.World.DelayAsync(TimeSpan.FromMilliseconds(1));
-            Assert.Equal("Nothing was heard for 3 s.", Assert.Single(first.Lost).Why);
-            Assert.Equal("Nothing was heard for 3 s.", second.Only(NetworkEventKind.ConnectionBroken).Text);
+            Assert.Equal("The connection timed out: the peer did not respond for 3 s.", Assert.Single(first.Lost).Why);
+            Assert.Equal(
+                "The connection timed out: the peer sent no data for 3 s.",
+                second.Only(NetworkEventKind.ConnectionBroken).Text
+            );
             Assert.False(link.Status.IsConnected);
 
             town.Network.Heal("h1", "h2");
@@ -188,7 +195,10 @@ public sealed class LinkTests
                 }
 
                 await town.World.DelayAsync(TimeSpan.FromSeconds(4.1));
-                Assert.Equal("Nothing was heard for 3 s.", Assert.Single(host.Lost).Why);
+                Assert.Equal(
+                    "The connection timed out: the peer did not respond for 3 s.",
+                    Assert.Single(host.Lost).Why
+                );
                 await slow.DisposeAsync();
             },
             seeds: 3

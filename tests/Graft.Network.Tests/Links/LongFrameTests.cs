@@ -25,7 +25,7 @@ public sealed class LongFrameTests
             Assert.Empty(await raw.ReadToEndAsync());
             Assert.True(town.World.Time.Elapsed - began < TimeSpan.FromSeconds(1));
             Assert.Contains(
-                "at most 1024 are allowed",
+                "limit of 1024 bytes",
                 host.Only(NetworkEventKind.HelloIncomplete).Text,
                 StringComparison.Ordinal
             );

@@ -43,10 +43,7 @@ public sealed class ViolationTests
             Assert.Empty(await raw.ReadToEndAsync());
             Assert.Empty(host.Messages);
             await town.World.UntilAsync(() => host.Events.Count == 1, "it is told");
-            Assert.Equal(
-                "It sent a batch whose messages can't be read.",
-                host.Only(NetworkEventKind.ConnectionBroken).Text
-            );
+            Assert.Equal("The peer sent a malformed message batch.", host.Only(NetworkEventKind.ConnectionBroken).Text);
         });
 
     [Fact]

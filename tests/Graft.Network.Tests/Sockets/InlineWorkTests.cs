@@ -68,7 +68,8 @@ public sealed class InlineWorkTests
             using (InlineWork.Gather())
             {
                 InlineWork.TryAdd(
-                    (ILongWork)new Piece(() => Assert.Fail("It was done here.")) { PassedOn = () => passedOn++ }
+                    (ILongWork)
+                        new Piece(() => Assert.Fail("The work must not run inline.")) { PassedOn = () => passedOn++ }
                 );
             }
 

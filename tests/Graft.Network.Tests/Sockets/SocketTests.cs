@@ -65,7 +65,7 @@ public sealed class SocketTests : IDisposable
             new SocketNetworkOptions { Tls = both with { AuthorityPath = others.AuthorityPath } }
         );
         IOException untrusted = await Assert.ThrowsAnyAsync<IOException>(() => OpenAsync(misled, two));
-        Assert.Contains("No TLS with", untrusted.Message, StringComparison.Ordinal);
+        Assert.Contains("The TLS handshake with", untrusted.Message, StringComparison.Ordinal);
         Assert.Throws<ArgumentException>(() =>
             new SocketNetwork(new SocketNetworkOptions { Tls = both with { RequiresClientCertificate = true } })
         );
@@ -133,7 +133,9 @@ public sealed class SocketTests : IDisposable
         // Half written, as during a copy.
         await File.WriteAllTextAsync(tls.CertificatePath!, "-----BEGIN CERTIFICATE-----\nMIIB", _cut.Token);
         await using CallConnection still = await OpenAsync(Caller("renewed"), two);
-        Assert.Contains(events, text => text.Contains("the certificate of before stays", StringComparison.Ordinal));
+        Assert.Contains(events, text =>
+            text.Contains("the previous certificate remains in use", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -151,7 +153,8 @@ public sealed class SocketTests : IDisposable
 
         await using CallConnection after = await OpenAsync(network, two);
         Assert.Contains(events, static text =>
-            text.Contains("anew: renewed, localhost, 127.0.0.1, until 20", StringComparison.Ordinal)
+            text.Contains("Reloaded the certificate", StringComparison.Ordinal)
+            && text.Contains(": renewed, localhost, 127.0.0.1, valid until 20", StringComparison.Ordinal)
         );
     }
 
@@ -187,7 +190,7 @@ public sealed class SocketTests : IDisposable
 
         await using CallConnection after = await OpenAsync(network, two);
         Assert.Contains(
-            "the certificate of before stays",
+            "the previous certificate remains in use",
             host.Only(NetworkEventKind.Certificate).Text,
             StringComparison.Ordinal
         );

@@ -26,7 +26,11 @@ public sealed class DiskSelfTestTests : IDisposable
         DiskSelfTestResult result = DiskSelfTest.Run(new FileDisk(_directory.Path, _calls));
 
         Assert.False(result.Passed);
-        Assert.StartsWith("A flush that must fail succeeded", result.Failure, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "An fsync that should have failed reported success",
+            result.Failure,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]

@@ -132,7 +132,7 @@ public sealed partial class FileDiskTests : IDisposable
             );
 
             Assert.Equal(DiskError.Locked, refused.Error);
-            Assert.Equal("Could not lock LOCK: it is held by the first", refused.Message);
+            Assert.Equal("Could not lock LOCK: the lock is held by the first", refused.Message);
         }
 
         new FileDisk(_directory.Path).Lock("LOCK", "the second").Dispose();

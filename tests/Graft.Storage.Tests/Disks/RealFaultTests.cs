@@ -80,7 +80,11 @@ public sealed class RealFaultTests : IDisposable
     {
         string[] lines = await TracedAsync("fdatasync:retval=0", "self-test", _directory.Path);
 
-        Assert.StartsWith("A flush that must fail succeeded", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "An fsync that should have failed reported success",
+            Assert.Single(lines),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact] // H11

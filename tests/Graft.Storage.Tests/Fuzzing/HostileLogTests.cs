@@ -151,7 +151,7 @@ public sealed class HostileLogTests
 
         StorageRefusedException refused = Assert.Throws<StorageRefusedException>(() => Open(log.ToDisk()));
 
-        Assert.Contains("4294967295 times", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("(start count) is 4294967295", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -164,7 +164,7 @@ public sealed class HostileLogTests
 
         StorageRefusedException refused = Assert.Throws<StorageRefusedException>(() => Open(disk));
 
-        Assert.Contains("Choose larger segments", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Increase the segment size", refused.Message, StringComparison.Ordinal);
         using WriteAheadLog again = WriteAheadLog.Open(
             disk,
             Options with

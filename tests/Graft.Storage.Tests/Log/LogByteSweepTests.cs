@@ -224,7 +224,7 @@ public sealed class LogByteSweepTests
             {
                 Assert.True(
                     found.Lost.HighestAcknowledged is not { } highest || highest.IsAtLeastAsUpToDateAs(state.Last),
-                    $"{where}: g{id} may have acknowledged up to {found.Lost}, and it did up to {state.Last}"
+                    $"{where}: g{id} reports acknowledgments up to {found.Lost}, but acknowledged up to {state.Last}"
                 );
             }
         }

@@ -46,7 +46,7 @@ public sealed class LogCallSweepTests
             bool isChange =
                 line.StartsWith("write", StringComparison.Ordinal)
                 || line.StartsWith("flush", StringComparison.Ordinal);
-            Assert.True(!isChange || failure is not null, $"{line}, and the log goes on");
+            Assert.True(!isChange || failure is not null, $"{line}, but the log did not fail");
         });
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed class LogCallSweepTests
                 );
             bool isOfBatch = line.StartsWith("write log", StringComparison.Ordinal) && !isForSegment;
             Assert.True(!isForSegment || failure is null, $"{line}, and the log is over: {failure}");
-            Assert.True(!isOfBatch || failure is not null, $"{line}, and the log goes on");
+            Assert.True(!isOfBatch || failure is not null, $"{line}, but the log did not fail");
         });
 
     [Fact]
@@ -200,9 +200,10 @@ public sealed class LogCallSweepTests
         }
         catch (InvariantViolationException violation)
         {
-            Assert.Fail(
-                $"{at}; {after.TraceLines.FirstOrDefault(line => line.StartsWith("power loss", StringComparison.Ordinal))}: {violation.Message}"
+            string? powerLoss = after.TraceLines.FirstOrDefault(line =>
+                line.StartsWith("power loss", StringComparison.Ordinal)
             );
+            Assert.Fail($"{at}; {powerLoss}: {violation.Message}");
         }
     }
 }

@@ -146,7 +146,7 @@ public abstract class LogContract
         write.Add(entry);
 
         Assert.Contains(
-            "born",
+            "after creation",
             Assert.Throws<ArgumentException>(() => log.Stage(write)).Message,
             StringComparison.Ordinal
         );

@@ -127,7 +127,7 @@ internal static class LogScript
         {
             if (outcome == StageOutcome.NoSpace)
             {
-                Assert.False(wasRefused, "refused for want of space again, and there was some");
+                Assert.False(wasRefused, "rejected again for lack of space, although space was available");
                 wasRefused = true;
                 driver.Maintain();
             }

@@ -26,7 +26,8 @@ public sealed class LogWorldTests
             { 99, "a group founded again in the first batch of a segment lost what that batch brought" },
             {
                 335,
-                "an entry that was moved in the first batch of a segment wasn't believed, because the row behind it says how far the log goes"
+                "an entry that was moved in the first batch of a segment wasn't believed, because the row behind it "
+                    + "says how far the log goes"
             },
             { 146, "a write that was refused brought its group into being" },
             {
@@ -35,7 +36,8 @@ public sealed class LogWorldTests
             },
             {
                 2152,
-                "a death that was planned for the last life of the process came in the judge's own start (the simulator's fault)"
+                "a death that was planned for the last life of the process came in the judge's own start (the "
+                    + "simulator's fault)"
             },
         };
 
@@ -67,7 +69,8 @@ public sealed class LogWorldTests
             LogSeedReport report = LogWorld.Run(seed, settings);
             Assert.True(
                 report.Failure is null,
-                $"./swarm --layer log --seeds 1 --from {seed}{(settings.AllowsFalseWrites ? " --rot" : "")}: {report.Failure}"
+                $"./swarm --layer log --seeds 1 --from {seed}{(settings.AllowsFalseWrites ? " --rot" : "")}: "
+                    + $"{report.Failure}"
             );
             damages += report.Damages;
         }
@@ -91,20 +94,24 @@ public sealed class LogWorldTests
             { 574, "a start after a clean stop went on in a segment with a bad sector ahead" },
             {
                 584,
-                "all was lost and nothing said so on disk: a retired segment came back with power, and with it its groups"
+                "all was lost and nothing said so on disk: a retired segment came back with power, and "
+                    + "with it its groups"
             },
             {
                 916,
-                "a start dropped the last batch, as it may, and died; the judge no longer knew that it may (the judge's fault)"
+                "a start dropped the last batch, as it may, and died; the judge no longer knew that it may (the "
+                    + "judge's fault)"
             },
             { 667, "that groups may be missing was said by one start only, which died" },
             {
                 1412,
-                "a group was founded again in what was damaged, its entries were named by runs, and it had the start of its first life"
+                "a group was founded again in what was damaged, its entries were named by runs, and it had the "
+                    + "start of its first life"
             },
             {
                 2329,
-                "other entries came in the place of committed ones that were lost, which no leader brings (the simulator's fault)"
+                "other entries came in the place of committed ones that were lost, which no leader brings (the "
+                    + "simulator's fault)"
             },
         };
 
@@ -121,7 +128,8 @@ public sealed class LogWorldTests
     [Theory]
     [InlineData(
         257,
-        "the write of a segment's last batch was lost, and only the next segment, whose first batch was cut short, told that there was one"
+        "the write of a segment's last batch was lost, and only the next segment, whose first batch was cut short, "
+            + "told that there was one"
     )]
     [InlineData(318, "the same, with a segment next of which one record was left")]
     public void A_seed_that_failed_once_with_false_writes(ulong seed, string found)

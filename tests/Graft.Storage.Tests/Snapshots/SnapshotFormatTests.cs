@@ -156,7 +156,7 @@ public sealed class SnapshotFormatTests
         Assert.Equal(SnapshotValidity.Damaged, Verify(1).Validity);
         int second = one.Length - 36 - (2 * (Shelf.ChunkBytes + 8));
         _shelf.Replace(Shelf.PathOf(1), [.. one.AsSpan(0, second), .. other.AsSpan(second)]);
-        Assert.Contains("a file with the CRC", Verify(1).Fault!.Expected, StringComparison.Ordinal);
+        Assert.Contains("file CRC", Verify(1).Fault!.Expected, StringComparison.Ordinal);
     }
 
     [Fact] // seeded, and limited by a byte budget

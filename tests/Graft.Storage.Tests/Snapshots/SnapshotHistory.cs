@@ -58,7 +58,7 @@ internal sealed class SnapshotHistory
         after.Crash(CrashMode.LoseAll);
         Assert.True(
             found?.Last == Find(after, warnings, at)?.Last,
-            $"{at}: {found?.Last} was found once, and not again"
+            $"{at}: {found?.Last} was found only the first time"
         );
         SnapshotStore store = SnapshotStore.Open(after, Shelf.Cluster, warnings, Shelf.ChunkBytes);
         if (found is null || found.Last.Index < Sent.Snapshot.Last.Index)
@@ -91,15 +91,15 @@ internal sealed class SnapshotHistory
         ulong[] there = [.. store.List(Shelf.Group).Select(listing => listing.Last.Index.Value)];
         Assert.True(
             _kept.IsSubsetOf(there),
-            $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _kept)} have to be"
+            $"{at}: {string.Join(' ', there)} exist, but {string.Join(' ', _kept)} must exist"
         );
         Assert.True(
             !_deleted.Overlaps(there),
-            $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _deleted)} were deleted"
+            $"{at}: {string.Join(' ', there)} exist, but {string.Join(' ', _deleted)} were deleted"
         );
         Assert.True(
             _begun.IsSupersetOf(there),
-            $"{at}: {string.Join(' ', there)} are there, and {string.Join(' ', _begun)} were begun"
+            $"{at}: {string.Join(' ', there)} exist, but {string.Join(' ', _begun)} were the only ones started"
         );
         Snapshot? found = store.FindNewestValid(Shelf.Group, warnings);
         Assert.True(
@@ -111,7 +111,10 @@ internal sealed class SnapshotHistory
             using SnapshotReader reader = store.Open(Shelf.Group, EntryId.Of(2, index));
             byte[] content = new byte[reader.ContentBytes];
             reader.Read(content);
-            Assert.True(content.AsSpan().SequenceEqual(ContentOf(index)), $"{at}: {index} isn't what was written");
+            Assert.True(
+                content.AsSpan().SequenceEqual(ContentOf(index)),
+                $"{at}: the content of {index} differs from what was written"
+            );
         }
 
         return found;

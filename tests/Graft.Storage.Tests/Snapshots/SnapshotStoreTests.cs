@@ -105,7 +105,7 @@ public sealed class SnapshotStoreTests
         SnapshotWarning warning = _shelf.Warnings[^1];
         Assert.Equal(Shelf.PathOf(2), warning.File);
         Assert.Equal(101, warning.Fault!.Offset);
-        Assert.Contains("at byte 101: expected a chunk 0 with the CRC", warning.Text, StringComparison.Ordinal);
+        Assert.Contains("at byte 101: expected chunk 0 CRC", warning.Text, StringComparison.Ordinal);
         Assert.Contains(".snap.damaged.2", warning.Text, StringComparison.Ordinal);
     }
 
@@ -172,7 +172,7 @@ public sealed class SnapshotStoreTests
         _shelf.Memory.Rename(Shelf.PathOf(1), Shelf.PathOf(5));
         Assert.Null(Newest());
         Assert.Contains(
-            "expected a snapshot up to 5@t2, found one up to 1@t2",
+            "expected last entry 5@t2, found last entry 1@t2",
             _shelf.Warnings[0].Text,
             StringComparison.Ordinal
         );
@@ -216,7 +216,7 @@ public sealed class SnapshotStoreTests
 
         Assert.Equal(SnapshotError.UnknownFormat, refusal.Error);
         Assert.Contains(
-            "expected format 1, the newest this program reads, found format 2",
+            "expected format version 1 (the newest supported), found format version 2",
             refusal.Message,
             StringComparison.Ordinal
         );

@@ -36,7 +36,7 @@ public sealed class LogToolsTests
             (verdict.State, verdict.Explanation, verdict.Segments, verdict.Records)
         );
         Assert.Equal(
-            "0000000000000001.log 65536 B live, of n3 in cb, format 1, records 1..7, batches 1..3, g7 1..2",
+            "0000000000000001.log 65536 B live, node n3, cluster cb, format 1, records 1..7, batches 1..3, g7 1..2",
             LogTools.List(disk)[0].ToString()
         );
     }
@@ -59,8 +59,8 @@ public sealed class LogToolsTests
     }
 
     [Theory]
-    [InlineData(4160, "R1: the header has the check")]
-    [InlineData(4240 + 64, "R5: the body has the checksum")]
+    [InlineData(4160, "R1: header checksum mismatch")]
+    [InlineData(4240 + 64, "R5: body checksum mismatch")]
     public void Damage_below_the_durable_mark_is_explained(int at, string rule)
     {
         HostileLog log = Healthy(truncates: false);
@@ -74,8 +74,8 @@ public sealed class LogToolsTests
             verdict.Explanation,
             StringComparison.Ordinal
         );
-        Assert.Contains("g7 keeps its entries up to", verdict.Explanation, StringComparison.Ordinal);
-        Assert.Contains("Copy the directory before anything else", verdict.Explanation, StringComparison.Ordinal);
+        Assert.Contains("g7 still has entries up to", verdict.Explanation, StringComparison.Ordinal);
+        Assert.Contains("Back up the data directory first", verdict.Explanation, StringComparison.Ordinal);
         Assert.NotNull(Assert.Single(verdict.Groups).Lost);
         Assert.Contains(LogTools.Dump(log.ToDisk()), record => record.Fault.StartsWith(rule, StringComparison.Ordinal));
     }
@@ -104,7 +104,7 @@ public sealed class LogToolsTests
 
         Assert.Equal(LogState.Torn, verdict.State);
         Assert.Contains("R5", verdict.Explanation, StringComparison.Ordinal);
-        Assert.EndsWith("Start the node.", verdict.Explanation, StringComparison.Ordinal);
+        Assert.EndsWith("You can start the node.", verdict.Explanation, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class LogToolsTests
             exported.AddRange(LogTools.Export(log.ToDisk(), G, new LogIndex(1), new LogIndex(2)).Select(Keep))
         );
 
-        Assert.StartsWith("Entry 2 of g7 isn't in the log", damaged.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Entry 2 of g7 is not in the log", damaged.Message, StringComparison.Ordinal);
         StoredEntry Keep(StoredEntry entry)
         {
             Assert.Equal(EntryId.Of(1, 1), entry.Id);
@@ -142,7 +142,11 @@ public sealed class LogToolsTests
         LogVerdict verdict = LogTools.Verify(disk);
 
         Assert.Equal((LogState.Sound, 1), (verdict.State, verdict.Segments));
-        Assert.Contains("told from the first records of 1 segments", verdict.Notes[0], StringComparison.Ordinal);
+        Assert.Contains(
+            "derived the salt from the first records of 1 segments",
+            verdict.Notes[0],
+            StringComparison.Ordinal
+        );
         Assert.All(LogTools.Dump(disk), record => Assert.True(record.IsSound, record.Fault));
     }
 

@@ -122,7 +122,8 @@ public sealed class BorrowedThreadTests : IDisposable
         void ILogCompletion.Durable(LogWrite write, FlushToken token) =>
             Threads.Enqueue(Environment.CurrentManagedThreadId);
 
-        void ILogCompletion.NoSpace(LogWrite write) => throw new InvalidOperationException("There is room.");
+        void ILogCompletion.NoSpace(LogWrite write) =>
+            throw new InvalidOperationException("Unexpected out-of-space notification.");
 
         void ILogCompletion.Failed(LogWrite write, Exception why) =>
             throw new InvalidOperationException("It failed.", why);

@@ -94,7 +94,11 @@ public sealed class DigestTests
 
                 Assert.Equal(["a", "b"], alarms.Select(alarm => alarm.Node).Order());
                 Assert.All(alarms, alarm =>
-                    Assert.Contains("nobody can tell which is right", alarm.Alarm.Message, StringComparison.Ordinal)
+                    Assert.Contains(
+                        "the correct state cannot be determined",
+                        alarm.Alarm.Message,
+                        StringComparison.Ordinal
+                    )
                 );
                 await world.World.DelayAsync(Interval);
                 Assert.All(world.Nodes.Values, node => Assert.Null(node.Group().Halted));

@@ -188,7 +188,7 @@ public sealed class DiskApplierTests
             await again.OpenAsync();
 
             Assert.Contains(nameof(TestDiskMachine), again.Halted!.Message, StringComparison.Ordinal);
-            Assert.Contains("entry 1 on", again.Halted.Message, StringComparison.Ordinal);
+            Assert.Contains("stopped applying the log at entry 1:", again.Halted.Message, StringComparison.Ordinal);
         });
 
     [Fact]

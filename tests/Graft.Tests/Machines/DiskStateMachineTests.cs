@@ -222,7 +222,8 @@ public sealed class DiskStateMachineTests
             await cluster.Leader.WriteAsync("b");
             await cluster.Nodes[0].StopAsync();
 
-            // Changes the term of the last applied entry, as if it came from a log that was truncated and then diverged.
+            // Changes the term of the last applied entry, as if it came from a log that was truncated and then
+            // diverged.
             byte[] head = [.. disks[0].Committed.Rows["01"]];
             head[20]++;
             disks[0].Committed = disks[0].Committed with { Rows = disks[0].Committed.Rows.SetItem("01", head) };
@@ -230,7 +231,7 @@ public sealed class DiskStateMachineTests
             await cluster.UntilAsync(() => cluster.Nodes[0].Actor.View.Halted is not null);
 
             Assert.Contains(
-                "don't belong together",
+                "The on-disk state does not match the log",
                 cluster.Nodes[0].Actor.View.Halted!.Message,
                 StringComparison.Ordinal
             );

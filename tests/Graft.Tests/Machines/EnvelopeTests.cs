@@ -36,7 +36,15 @@ public sealed class EnvelopeTests
                         [
                             asked.GetProperty("op").GetString() == "hello"
                                 ? """{"protocol":1}"""
-                                : $"{{\"answers\":[{string.Join(',', asked.GetProperty("commands").EnumerateArray().Select(static command => $"\"{command.GetProperty("data")}!\""))}]}}",
+                                : "{\"answers\":["
+                                    + string.Join(
+                                        ',',
+                                        asked
+                                            .GetProperty("commands")
+                                            .EnumerateArray()
+                                            .Select(static command => $"\"{command.GetProperty("data")}!\"")
+                                    )
+                                    + "]}",
                         ],
             };
             var harness = new ApplierHarness(world, new LongLivedMachine(host, Colon));

@@ -194,9 +194,9 @@ public sealed class LogReplayTests
             var followers = new Dictionary<string, StoredEntry>
             {
                 ["is missing"] = log[at + 1],
-                ["is damaged"] = sound with { Payload = rotten },
+                ["is corrupt"] = sound with { Payload = rotten },
                 ["has no payload"] = sound with { Payload = default, IsHeaderOnly = true },
-                ["of another log"] = StoredEntry.Born(
+                ["does not belong to the same log"] = StoredEntry.Born(
                     new EntryId(Term.Zero, sound.Id.Index),
                     sound.Kind,
                     sound.Payload

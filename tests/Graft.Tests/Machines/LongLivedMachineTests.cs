@@ -33,7 +33,9 @@ public sealed class LongLivedMachineTests
                 Assert.Equal(
                     [
                         """{"op":"hello","protocol":1,"cluster":"c7","node":"n1","group":1}""",
-                        """{"op":"apply","commands":[{"index":1,"time":0,"seed":"1","data":"a\nb"},{"index":2,"time":2,"seed":"18446744073709551615","base64":"//4="},{"index":3,"time":2,"seed":"3","data":"c"}]}""",
+                        """{"op":"apply","commands":[{"index":1,"time":0,"seed":"1","data":"a\nb"},"""
+                            + """{"index":2,"time":2,"seed":"18446744073709551615","base64":"//4="},"""
+                            + """{"index":3,"time":2,"seed":"3","data":"c"}]}""",
                     ],
                     host.Lines
                 );
@@ -44,14 +46,14 @@ public sealed class LongLivedMachineTests
         );
 
     [Theory]
-    [InlineData("""{"answers":[]}""", "told 1 commands and gives 0 answers")]
-    [InlineData("""{"answers":[7]}""", "neither a string")]
-    [InlineData("""{"answers":"one"}""", "has no \"answers\"")]
-    [InlineData("""{"answer":["one"]}""", "has no \"answers\"")]
-    [InlineData("""["one"]""", "no object")]
-    [InlineData("Traceback (most recent call last):", "isn't JSON: Traceback")]
+    [InlineData("""{"answers":[]}""", "sent 1 commands, but returned 0 results")]
+    [InlineData("""{"answers":[7]}""", "must be a string or an object")]
+    [InlineData("""{"answers":"one"}""", "must have a property \"answers\"")]
+    [InlineData("""{"answer":["one"]}""", "must have a property \"answers\"")]
+    [InlineData("""["one"]""", "not a JSON object")]
+    [InlineData("Traceback (most recent call last):", "is not valid JSON: Traceback")]
     [InlineData("""{"fatal":"the disk is gone"}""", "the disk is gone")]
-    [InlineData(null, "has ended, and its state with it")]
+    [InlineData(null, "exited unexpectedly, and its state is lost")]
     public void A_program_that_breaks_the_contract_halts_and_is_asked_nothing_more(string? reply, string why) =>
         Play(
             async (harness, host) =>
@@ -120,7 +122,7 @@ public sealed class LongLivedMachineTests
                 await harness.ApplyAsync([EntryLog.Command(1, "a")], 1, () => 1);
 
                 Assert.Contains(
-                    $"a hello of protocol 1 with {hello}",
+                    $"must specify protocol 1, but was {hello}",
                     harness.Halted!.Message,
                     StringComparison.Ordinal
                 );

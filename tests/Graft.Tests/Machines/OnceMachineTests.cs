@@ -71,7 +71,8 @@ public sealed class OnceMachineTests
                 );
 
                 Assert.Contains(
-                    $"entry 2 on: its state machine the test's program failed at entry 2. the test's program ended with status {status}",
+                    "at entry 2: its state machine the test's program failed at entry 2. "
+                        + $"the test's program was killed or could not be run (exit status {status})",
                     harness.Halted!.Message,
                     StringComparison.Ordinal
                 );
@@ -163,7 +164,7 @@ public sealed class OnceMachineTests
             NotSupportedException refused = await Assert.ThrowsAsync<NotSupportedException>(() =>
                 cluster.Leader.Actor.TakeSnapshotAsync()
             );
-            Assert.Contains("its log stays whole", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("the log is never compacted", refused.Message, StringComparison.Ordinal);
             await cluster.Nodes[0].StopAsync();
             host.Arguments.Clear();
             cluster.Nodes[0].Start(isFounder: false);

@@ -76,10 +76,10 @@ internal sealed class TestProgramHost : IProgramHost
         }
 
         public ValueTask<ReadOnlyMemory<byte>> ReadLineAsync(CancellationToken cancellation) =>
-            host.IsLate() ? throw new ExternalProgramException($"{host} didn't answer in time.") { IsLate = true }
+            host.IsLate() ? throw new ExternalProgramException($"{host} did not respond in time.") { IsLate = true }
             : _answers.TryDequeue(out string? line)
                 ? ValueTask.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes(line))
-            : throw new ExternalProgramException($"{host} has ended, and its state with it.");
+            : throw new ExternalProgramException($"{host} exited unexpectedly, and its state is lost.");
 
         public void Kill() => _answers.Clear();
 

@@ -18,7 +18,7 @@ public sealed class StatusTests
 
             GroupStatus status = await cluster.Leader.Actor.GetGroupStatusAsync();
 
-            Assert.Equal($"{cluster.Leader.Id} leads {status.Term}.", status.Explain());
+            Assert.Equal($"{cluster.Leader.Id} is the leader in term {status.Term.Value}.", status.Explain());
             Assert.Equal(Role.Leader, status.Role);
             Assert.Equal(0ul, status.ApplyLag);
             Assert.Equal(3, status.Raft!.Members.Length);
@@ -42,7 +42,7 @@ public sealed class StatusTests
             Assert.Null(status.Leader);
             Assert.NotEqual(Leaderlessness.None, status.Raft!.WhyNoLeader);
             Assert.Contains(status.Raft.Explain(), status.Explain(), StringComparison.Ordinal);
-            Assert.Contains("Writes that wait for a leader: 1.", status.Explain(), StringComparison.Ordinal);
+            Assert.Contains("Writes waiting for a leader: 1.", status.Explain(), StringComparison.Ordinal);
             await Assert.ThrowsAnyAsync<GraftException>(() => held);
         });
 
@@ -58,7 +58,7 @@ public sealed class StatusTests
             Assert.Null(status.Raft);
             Assert.Null(status.Leader);
             Assert.StartsWith(
-                $"{Self} takes no part in {TestCluster.Group} any more: This node is stopping.",
+                $"{Self} no longer participates in {TestCluster.Group}: This node is stopping.",
                 status.Explain(),
                 StringComparison.Ordinal
             );
@@ -94,7 +94,7 @@ public sealed class StatusTests
         };
 
         Assert.StartsWith(
-            $"{Self} can't go on and answers nobody: The disk is gone.",
+            $"{Self} has failed and no longer serves requests: The disk is gone.",
             status.Explain(),
             StringComparison.Ordinal
         );
@@ -113,7 +113,7 @@ public sealed class StatusTests
 
     [Fact]
     public void A_slow_flush_is_named() =>
-        Says(Calm() with { Disk = Disk(lastFlush: TimeSpan.FromMilliseconds(250)) }, "The last flush took 250 ms");
+        Says(Calm() with { Disk = Disk(lastFlush: TimeSpan.FromMilliseconds(250)) }, "The last fsync took 250 ms");
 
     [Fact]
     public void A_halted_state_machine_is_named() =>
@@ -122,7 +122,7 @@ public sealed class StatusTests
             {
                 Halted = new ApplyHaltedException(new GroupId(1), new LogIndex(5), "It threw."),
             },
-            "The state machine applies nothing further here"
+            "The state machine has stopped applying entries on this node"
         );
 
     [Fact]
@@ -136,35 +136,35 @@ public sealed class StatusTests
             {
                 Removed = new LogIndex(9),
             },
-            $"{Self} was removed by the configuration at index {new LogIndex(9)}"
+            $"{Self} was removed by the membership change at index {new LogIndex(9)}"
         );
 
     [Fact]
     public void A_peer_without_an_address_is_named() =>
-        Says(WithLink(Link(address: null)), $"Nobody has said where {Other} is");
+        Says(WithLink(Link(address: null)), $"The address of {Other} is unknown");
 
     [Fact]
     public void A_peer_that_is_not_connected_yet_is_named() =>
-        Says(WithLink(Link(isConnected: false)), $"{Other} at b:2 isn't connected yet.");
+        Says(WithLink(Link(isConnected: false)), $"{Other} at b:2 is not connected yet.");
 
     [Fact]
     public void A_peer_that_cannot_be_reached_is_named_with_the_reason() =>
-        Says(WithLink(Link(isConnected: false, error: "Refused.")), $"{Other} at b:2 isn't connected: Refused.");
+        Says(WithLink(Link(isConnected: false, error: "Refused.")), $"{Other} at b:2 is not connected: Refused.");
 
     [Fact]
     public void A_network_too_slow_for_the_election_timeout_is_named() =>
         Says(
             WithLink(Link(roundTrip: TimeSpan.FromMilliseconds(200))),
-            $"A round trip to {Other} takes 200 ms, and the election timeout is 500 ms"
+            $"The round-trip time to {Other} is 200 ms, which is high for an election timeout of 500 ms"
         );
 
     [Fact]
     public void A_queue_on_a_link_is_named() =>
-        Says(WithLink(Link(queued: 2 << 20)), $"2097152 bytes wait to be sent to {Other}");
+        Says(WithLink(Link(queued: 2 << 20)), $"2097152 bytes are waiting to be sent to {Other}");
 
     [Fact]
     public void A_restore_is_named() =>
-        Says(Calm() with { IsRestoring = true }, "The state machine is taking its state");
+        Says(Calm() with { IsRestoring = true }, "The state machine is loading its state");
 
     [Fact]
     public void A_slow_state_machine_is_named() =>
@@ -174,16 +174,22 @@ public sealed class StatusTests
                 Commit = new LogIndex(5000),
                 Applied = new LogIndex(10),
             },
-            "4990 committed entries aren't applied yet"
+            "4990 committed entries have not been applied yet"
         );
 
     [Fact]
     public void Writes_without_a_leader_are_named() =>
-        Says(Calm() with { Pending = new PendingStatus(0, 3, 0, 100, 0, 0) }, "Writes that wait for a leader: 3.");
+        Says(Calm() with { Pending = new PendingStatus(0, 3, 0, 100, 0, 0) }, "Writes waiting for a leader: 3.");
 
     [Fact]
     public void A_queue_half_full_is_named() =>
-        Says(Calm() with { Pending = new PendingStatus(0, 0, 60, 100, 0, 0) }, "60 of 100 bytes of commands wait");
+        Says(
+            Calm() with
+            {
+                Pending = new PendingStatus(0, 0, 60, 100, 0, 0),
+            },
+            "The write queue holds 60 of at most 100 bytes"
+        );
 
     [Fact]
     public void A_group_is_ready_while_it_has_a_leader() => TestCluster.Play(3, async cluster =>
@@ -282,7 +288,11 @@ public sealed class StatusTests
 
             GroupStatus status = await left.Group().StatusAsync();
 
-            Assert.StartsWith("1 of 3 voters can be reached from here", status.Explain(), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "No quorum: only 1 of 3 voters can be reached",
+                status.Explain(),
+                StringComparison.Ordinal
+            );
             Assert.All(status.Peers, peer =>
                 Assert.Contains($"{peer.Node} at ", status.Explain(), StringComparison.Ordinal)
             );
@@ -302,9 +312,9 @@ public sealed class StatusTests
                 Refusals = [new RefusalCount(StepOutcome.NotMember, 3, Other, TimeSpan.FromSeconds(50))],
             };
 
-            Assert.Contains("A change of members is in progress", leader.Explain(), StringComparison.Ordinal);
-            Assert.DoesNotContain("A change of members", follower.Explain(), StringComparison.Ordinal);
-            Assert.Contains("3 messages were refused as NotMember", refusing.Explain(), StringComparison.Ordinal);
+            Assert.Contains("A membership change is in progress", leader.Explain(), StringComparison.Ordinal);
+            Assert.DoesNotContain("A membership change", follower.Explain(), StringComparison.Ordinal);
+            Assert.Contains("Rejected 3 message(s) as NotMember", refusing.Explain(), StringComparison.Ordinal);
             refusing = refusing with { Refusals = [refusing.Refusals[0] with { LastAgo = TimeSpan.FromSeconds(70) }] };
             Assert.DoesNotContain("NotMember", refusing.Explain(), StringComparison.Ordinal);
         });
@@ -313,7 +323,7 @@ public sealed class StatusTests
     public void A_one_way_link_is_reported_when_messages_are_expected_from_the_peer()
     {
         GroupStatus oneWay = WithLink(Link());
-        string sentence = $"{Other} at b:2 can be reached from here, and has no connection to {Self}";
+        string sentence = $"{Other} at b:2 is reachable, but has no connection back to {Self}";
 
         Says(oneWay with { Leader = null }, sentence);
         Says(oneWay with { Role = Role.Leader, Leader = Self }, sentence);
@@ -343,8 +353,8 @@ public sealed class StatusTests
                 Peers = [.. status.Peers.Select(peer => new PeerStatus(peer.Node, Link(), TimeSpan.Zero))],
             };
 
-            Assert.Contains("1 of 3 voters can be reached from here", oneWay.Explain(), StringComparison.Ordinal);
-            Assert.DoesNotContain("voters can be reached from here", both.Explain(), StringComparison.Ordinal);
+            Assert.Contains("No quorum: only 1 of 3 voters can be reached", oneWay.Explain(), StringComparison.Ordinal);
+            Assert.DoesNotContain("voters can be reached", both.Explain(), StringComparison.Ordinal);
         });
 
     [Fact]

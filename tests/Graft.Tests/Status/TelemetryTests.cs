@@ -199,7 +199,7 @@ public sealed class TelemetryTests
 
                 Assert.Equal(2, log.Count(1213));
                 Assert.Contains(
-                    "99 more were refused since the last line",
+                    "Similar messages suppressed: 99.",
                     log.Lines.Last(line => line.Id == 1213).Text,
                     StringComparison.Ordinal
                 );
@@ -245,8 +245,8 @@ public sealed class TelemetryTests
             await cluster.DelayAsync(10);
 
             Assert.Equal([1211, 1209, 1210, 1303], log.Lines.Select(static line => line.Id));
-            Assert.Contains("4711 bytes took 350 ms", log.Lines[0].Text, StringComparison.Ordinal);
-            Assert.Contains("we said 17, it has 42", log.Lines[3].Text, StringComparison.Ordinal);
+            Assert.Contains("4711 bytes to the log took 350 ms", log.Lines[0].Text, StringComparison.Ordinal);
+            Assert.Contains("local value 17, remote value 42", log.Lines[3].Text, StringComparison.Ordinal);
         });
 
     [Fact]
@@ -267,11 +267,7 @@ public sealed class TelemetryTests
             await world.World.UntilAsync(() => log.Count(1302) > 0, "the link is down");
 
             int line = log.Lines.FindIndex(static line => line.Id == 1302);
-            Assert.StartsWith(
-                "node-a has lost its connection to node-c: ",
-                log.Lines[line].Text,
-                StringComparison.Ordinal
-            );
+            Assert.StartsWith("node-a lost the connection to node-c: ", log.Lines[line].Text, StringComparison.Ordinal);
             Assert.Contains($"Peer={gone}", log.Fields[line], StringComparison.Ordinal);
             Assert.Contains(log.Lines, static line => line.Text == "node-a is connected to b:4001.");
         });
