@@ -25,7 +25,8 @@ public sealed class CommandsPageTests
             [
                 "# Commands",
                 "",
-                "This is what `graft help COMMAND` prints, on one page. `graft help TOPIC` prints other pages of this manual, and",
+                "This is what `graft help COMMAND` prints, on one page. "
+                    + "`graft help TOPIC` prints other pages of this manual, and",
                 "`graft help topics` lists them.",
                 "",
                 .. VerbGroup.All.SelectMany(GroupList),
@@ -33,9 +34,11 @@ public sealed class CommandsPageTests
                 "",
                 .. List(Rows(Root)),
                 "",
-                "Where a command has `--dry-run`, it prints what would be done, and changes nothing. `-y` or `--yes` doesn't ask.",
+                "Where a command has `--dry-run`, it prints what would be done, and changes nothing. "
+                    + "`-y` or `--yes` doesn't ask.",
                 "",
-                "Many of these can also be set by [a variable or a file](environment.md). Results go to the standard output, everything",
+                "Many of these can also be set by [a variable or a file](environment.md). "
+                    + "Results go to the standard output, everything",
                 "else to the error output. The [exit code](exit-codes.md) says how the command has ended.",
                 "",
                 .. VerbGroup.All.SelectMany(Verbs).SelectMany(verb => Section(verb, verb.Name, "##")),
@@ -60,7 +63,8 @@ public sealed class CommandsPageTests
 
     private static IEnumerable<string> GroupList(string group) =>
         [
-            $"**{group.Replace(" commands", "", StringComparison.Ordinal)}:** {string.Join(" · ", Verbs(group).Select(static verb => $"[{verb.Name}](#{verb.Name})"))}",
+            $"**{group.Replace(" commands", "", StringComparison.Ordinal)}:** "
+                + $"{string.Join(" · ", Verbs(group).Select(static verb => $"[{verb.Name}](#{verb.Name})"))}",
             "",
         ];
 
@@ -79,7 +83,12 @@ public sealed class CommandsPageTests
         if (command is GraftVerb { Examples.Count: > 0 } shown)
         {
             // In an example, the text after a run of spaces is a comment.
-            yield return $"```sh\n{string.Join('\n', shown.Examples.Select(static example => example.Replace("     ", "   # ", StringComparison.Ordinal)))}\n```\n";
+            yield return "```sh\n"
+                + string.Join(
+                    '\n',
+                    shown.Examples.Select(static example => example.Replace("     ", "   # ", StringComparison.Ordinal))
+                )
+                + "\n```\n";
         }
 
         (string, string)[] rows =

@@ -11,21 +11,23 @@ public sealed class ConfigTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("timeot: 5s", "there is no setting 'timeot'", "did you mean: timeout")]
-    [InlineData("election_timeout: 5s", "there is no setting 'election_timeout'", "did you mean: election-timeout")]
+    [InlineData("timeot: 5s", "unknown setting 'timeot'", "did you mean: timeout")]
+    [InlineData("election_timeout: 5s", "unknown setting 'election_timeout'", "did you mean: election-timeout")]
     [InlineData("\n\ntls: maybe", "f.yml:3: tls: expected true or false, found 'maybe'")]
-    [InlineData("token: abc", "a secret can't stand in a configuration file; name its own file there: 'token-file'")]
-    [InlineData("timeouts:\n  election: soon", "f.yml:2: timeouts.election: expected milliseconds, found 'soon'")]
     [InlineData(
-        "timeouts:\n  electoin: 5",
-        "there is no setting 'timeouts.electoin'",
-        "did you mean: timeouts.election"
+        "token: abc",
+        "secrets are not allowed in a configuration file; put the secret in a separate file and set 'token-file'"
     )]
-    [InlineData("contexts: prod", "contexts: expected indented lines below it")]
-    [InlineData("contexts:\n  prod:\n    output: json", "f.yml:3: there is no setting 'output'")]
-    [InlineData("- a\n- b", "expected lines such as 'timeout: 5s'")]
-    [InlineData("timeout: [", "this is no YAML")]
-    [InlineData("timeout: 1s\ntimeout: 2s", "this is no YAML", "uplicate")]
+    [InlineData(
+        "timeouts:\n  election: soon",
+        "f.yml:2: timeouts.election: expected a positive number of milliseconds, found 'soon'"
+    )]
+    [InlineData("timeouts:\n  electoin: 5", "unknown setting 'timeouts.electoin'", "did you mean: timeouts.election")]
+    [InlineData("contexts: prod", "contexts: expected an indented mapping")]
+    [InlineData("contexts:\n  prod:\n    output: json", "f.yml:3: unknown setting 'output'")]
+    [InlineData("- a\n- b", "expected a mapping of settings, such as 'timeout: 5s'")]
+    [InlineData("timeout: [", "invalid YAML")]
+    [InlineData("timeout: 1s\ntimeout: 2s", "invalid YAML", "uplicate")]
     public void An_invalid_line_is_rejected_with_its_location(string text, params string[] expected)
     {
         Failure refused = Assert.Throws<FailureException>(() => ConfigFile.Parse(text, "f.yml")).Failure;
@@ -77,7 +79,7 @@ public sealed class ConfigTests : IDisposable
     {
         Write("# mine\ntimeout: soon\n");
         Assert.Contains(
-            "~/.config/graft/config.yml:2: expected a time",
+            "~/.config/graft/config.yml:2: expected a duration",
             (await RunAsync(2, [], "status")).Error,
             StringComparison.Ordinal
         );
@@ -90,7 +92,7 @@ public sealed class ConfigTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "can't be read",
+            "can't read the configuration file",
             (await RunAsync(2, [], "status", "--config", other + "x")).Error,
             StringComparison.Ordinal
         );
@@ -100,7 +102,8 @@ public sealed class ConfigTests : IDisposable
     public async Task A_context_ties_its_credentials_to_its_cluster()
     {
         Write(
-            "context: prod\nuser: everybody\ncontexts:\n  prod:\n    cluster: 10.0.0.1:8080,10.0.0.2:8080\n    user: ada\n  test:\n    cluster: 10.9.0.1:8080\n"
+            "context: prod\nuser: everybody\ncontexts:\n  prod:\n    cluster: "
+                + "10.0.0.1:8080,10.0.0.2:8080\n    user: ada\n  test:\n    cluster: 10.9.0.1:8080\n"
         );
 
         Assert.Equal(("10.0.0.1:8080,10.0.0.2:8080", "ada"), Whom());
@@ -119,7 +122,7 @@ public sealed class ConfigTests : IDisposable
             Whom([("GRAFT_CLUSTER", "10.0.0.1:8080"), ("GRAFT_USER", "eve")], "--context", "test")
         );
         Assert.Contains(
-            "there is no context 'prd'",
+            "context 'prd' not found",
             (await RunAsync(2, [], "status", "--context", "prd")).Error,
             StringComparison.Ordinal
         );
@@ -170,7 +173,7 @@ public sealed class ConfigTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "expected what to save",
+            "nothing to save",
             (await RunAsync(2, [], "config", "set-context", "x")).Error,
             StringComparison.Ordinal
         );
@@ -244,7 +247,7 @@ public sealed class ConfigTests : IDisposable
             ],
             values.Values.Select(static each => each.Value)
         );
-        Assert.StartsWith("# What a node goes by", dry.Out, StringComparison.Ordinal);
+        Assert.StartsWith("# Settings for a node", dry.Out, StringComparison.Ordinal);
 
         // Each commented-out line must be a valid setting.
         string all = string.Join(
@@ -267,7 +270,7 @@ public sealed class ConfigTests : IDisposable
         );
         File.Delete(Path.Join(place, "ca-key.pem"));
         Assert.Contains(
-            "only one is there",
+            "must both exist, but one is missing",
             (await RunAsync(6, [], "init", place, "--cert", "x", "--force")).Error,
             StringComparison.Ordinal
         );
@@ -304,7 +307,7 @@ public sealed class ConfigTests : IDisposable
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead
         );
         Assert.Contains(
-            "now only you can",
+            "access is now restricted to the owner",
             (await RunAsync(0, [], "init", place, "--secret", "--force")).Error,
             StringComparison.Ordinal
         );
@@ -313,7 +316,7 @@ public sealed class ConfigTests : IDisposable
         File.Delete(Path.Join(place, "secret"));
         File.CreateSymbolicLink(Path.Join(place, "secret"), elsewhere);
         Assert.Contains(
-            "is a link",
+            "is a symbolic link",
             (await RunAsync(6, [], "init", place, "--secret", "--force")).Error,
             StringComparison.Ordinal
         );

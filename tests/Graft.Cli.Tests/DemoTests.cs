@@ -13,15 +13,15 @@ public sealed class DemoTests
     {
         var watch = new ClusterChanges(id => id.ToString());
 
-        Assert.Equal(["n1 leads (term 1)"], watch.Observe(Noon, View(1, 1)));
+        Assert.Equal(["n1 is the leader (term 1)"], watch.Observe(Noon, View(1, 1)));
         Assert.Empty(watch.Observe(Noon.AddMilliseconds(100), View(1, 1)));
         Assert.Equal(
-            ["n1 doesn't answer as leader any more; the others elect one"],
+            ["n1 is no longer responding as leader; waiting for an election"],
             watch.Observe(Noon.AddMilliseconds(200), null)
         );
         Assert.Empty(watch.Observe(Noon.AddMilliseconds(300), null));
         Assert.Equal(
-            ["n3 leads (term 2; nobody led for about 348 ms)"],
+            ["n3 is the leader (term 2; no leader for about 348 ms)"],
             watch.Observe(Noon.AddMilliseconds(448), View(3, 2))
         );
         Assert.Equal(new NodeId(3), watch.Leader);
@@ -34,13 +34,13 @@ public sealed class DemoTests
         _ = watch.Observe(Noon, View(1, 1)).Count();
 
         Assert.Equal(
-            ["n2 doesn't answer (DEGRADED  2/3 voters up, can lose 0)"],
+            ["n2 is not responding (DEGRADED  2/3 voters up, tolerates 0 failures)"],
             watch.Observe(Noon, View(1, 1, down: 2))
         );
         Assert.Empty(watch.Observe(Noon, View(1, 1, down: 2)));
         Assert.Empty(watch.Observe(Noon, View(1, 1, lag: 5)));
         Assert.Equal(
-            ["n2 is back and has caught up (HEALTHY  3/3 voters up, can lose 1)"],
+            ["n2 is back and has caught up (HEALTHY  3/3 voters up, tolerates 1 failure)"],
             watch.Observe(Noon, View(1, 1))
         );
     }
@@ -55,7 +55,7 @@ public sealed class DemoTests
 
         Assert.Empty(watch.Observe(Noon, View(1, 1, lag: 5)));
         Assert.Equal(
-            ["n2 is back and has caught up (HEALTHY  3/3 voters up, can lose 1)"],
+            ["n2 is back and has caught up (HEALTHY  3/3 voters up, tolerates 1 failure)"],
             watch.Observe(Noon, View(1, 1))
         );
         Assert.Empty(watch.Observe(Noon, View(1, 1)));
@@ -72,7 +72,7 @@ public sealed class DemoTests
 
     [Theory]
     [InlineData("--nodes: expected 1 to 9, found 10", "demo", "--nodes", "10")]
-    [InlineData("--seconds: expected a number above zero, found 0", "demo", "--seconds", "0")]
+    [InlineData("--seconds: expected a positive number up to 1000000, found 0", "demo", "--seconds", "0")]
     [InlineData("--port: expected 0 to 65526, found 65535", "demo", "--port", "65535")]
     public async Task Invalid_demo_options_are_rejected_before_starting(string expected, params string[] typed)
     {

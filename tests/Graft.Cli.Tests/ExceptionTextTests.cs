@@ -27,7 +27,7 @@ public sealed class ExceptionTextTests
 
             Assert.NotEqual(0, await graft.RunAsync("init", directory, "--cert", $"{new string('a', 64)}.example"));
 
-            Assert.Contains("no certificate can be made for", graft.Talk, StringComparison.Ordinal);
+            Assert.Contains("can't create a certificate for", graft.Talk, StringComparison.Ordinal);
             Assert.DoesNotContain("(Parameter", graft.Talk, StringComparison.Ordinal);
         }
         finally

@@ -11,7 +11,7 @@ public sealed class FailureTests
     private static readonly SeedList Seeds = SeedList.Choose(["127.0.0.1:8081"], new TestTerminal().Terminal);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private const string NotUnderstood = "the node doesn't understand this version of graft";
+    private const string NotUnderstood = "the node is incompatible with this version of graft";
 
     private static readonly string[] Names = ["ann", "bob", "eve"];
     private static readonly GroupInfo Seen = new(
@@ -35,9 +35,9 @@ public sealed class FailureTests
         Assert.Equal(
             """
             error: no leader is available right now                            [no-quorum]
-              1 of 3 voters can be reached, and 2 are needed
-              no answer from ann (127.0.0.1:8080), eve (127.0.0.1:8082)
-              see whether they run, also at another address: graft help no-quorum
+              1 of 3 voters reachable; a quorum requires 2
+              no response from ann (127.0.0.1:8080), eve (127.0.0.1:8082)
+              check whether those nodes are running, possibly at another address: graft help no-quorum
               outcome: NOT applied
               try: graft status -c 127.0.0.1:8081
 
@@ -45,7 +45,11 @@ public sealed class FailureTests
             FailureText.ForPeople(failure)
         );
         Assert.Equal(
-            """{"error":{"code":"no-quorum","message":"no leader is available right now","outcome":"not-applied","retryable":true,"facts":["1 of 3 voters can be reached, and 2 are needed","no answer from ann (127.0.0.1:8080), eve (127.0.0.1:8082)","see whether they run, also at another address: graft help no-quorum"],"hints":["graft status -c 127.0.0.1:8081"]}}"""
+            """{"error":{"code":"no-quorum","message":"no leader is available right """
+                + """now","outcome":"not-applied","retryable":true,"facts":["1 of 3 voters reachable; a quorum """
+                + """requires 2","no response from ann (127.0.0.1:8080), eve (127.0.0.1:8082)","check whether """
+                + """those nodes are running, possibly at another address: graft help no-quorum"],"hints":"""
+                + """["graft status -c 127.0.0.1:8081"]}}"""
                 + "\n",
             FailureText.ForScripts(failure)
         );
@@ -60,7 +64,7 @@ public sealed class FailureTests
             Around(1, 2, 3)
         );
 
-        Assert.Equal(["3 of 3 voters can be reached, and 2 are needed", "eve has no connection to bob"], failure.Facts);
+        Assert.Equal(["3 of 3 voters reachable; a quorum requires 2", "eve has no connection to bob"], failure.Facts);
         Assert.Equal(["graft doctor -c 127.0.0.1:8081"], failure.Hints);
     }
 
@@ -101,7 +105,7 @@ public sealed class FailureTests
         Failure failure = Map(new RejectedException(RejectReason.TimedOut, "In vain."), CallKind.Write, null);
 
         Assert.Equal(FailureCode.Unreachable, failure.Code);
-        Assert.Equal("no member can be reached", failure.Message);
+        Assert.Equal("no cluster member is reachable", failure.Message);
         Assert.Equal(["tried 127.0.0.1:8081 (from -c)", "In vain"], failure.Facts);
         Assert.Equal(Outcome.NotApplied, failure.Outcome);
     }
@@ -132,10 +136,10 @@ public sealed class FailureTests
 
     [Theory]
     [InlineData("n3 hasn't answered lately. Nothing was changed.", true, "refused", "leadership was not transferred")]
-    [InlineData("n1: The statement has too many joins.", false, "refused", "the cluster refused it")]
+    [InlineData("n1: The statement has too many joins.", false, "refused", "the cluster rejected the request")]
     [InlineData("n1: The body is not a transfer that this version knows.", true, "incompatible", NotUnderstood)]
     [InlineData("Method 9 is unknown; this node may be older than its caller.", false, "incompatible", NotUnderstood)]
-    public void Only_a_node_that_cant_read_a_request_is_said_not_to_understand_it(
+    public void Only_an_unparsable_request_is_reported_as_incompatible(
         string why,
         bool isTransfer,
         string code,

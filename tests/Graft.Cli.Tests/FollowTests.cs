@@ -68,7 +68,7 @@ public sealed class FollowTests
 
         Assert.True(end.Token.IsCancellationRequested);
         Failure failure = Assert.Throws<FailureException>(() => end.Code()).Failure;
-        Assert.Equal((FailureCode.Unreachable, "a:1 didn't answer within 3 s"), (failure.Code, failure.Message));
+        Assert.Equal((FailureCode.Unreachable, "a:1 did not respond within 3 s"), (failure.Code, failure.Message));
     }
 
     private sealed class FirstLine : StringWriter

@@ -44,7 +44,7 @@ public sealed class HelpTopicTests
     }
 
     [Theory]
-    [InlineData("HTTP", "takes", "a", "login")]
+    [InlineData("HTTP", "authentication", "required")]
     [InlineData("A node doesn't start", "didn't prove THAT it knows")]
     public async Task A_message_finds_the_pages_that_speak_of_it(string heading, params string[] words)
     {
@@ -68,7 +68,7 @@ public sealed class HelpTopicTests
     {
         TestTerminal graft = await new TestTerminal().ExpectAsync(2, "help", "unheard", "of");
 
-        Assert.Contains("there is no help on 'unheard of'", graft.Error, StringComparison.Ordinal);
+        Assert.Contains("no help found for 'unheard of'", graft.Error, StringComparison.Ordinal);
     }
 
     [Theory]

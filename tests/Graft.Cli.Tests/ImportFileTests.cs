@@ -109,13 +109,13 @@ public sealed class ImportFileTests : IDisposable
     }
 
     [Fact]
-    public void A_dump_that_was_cut_short_is_refused()
+    public void A_truncated_dump_is_rejected()
     {
         File.WriteAllText(_path, "BEGIN TRANSACTION;\nCREATE TABLE t(x);\nINSERT INTO t VALUES(1);\n");
         using var source = TextSource.Open(_path);
 
         Assert.Contains(
-            "cut short",
+            "may be truncated",
             Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message,
             StringComparison.Ordinal
         );
@@ -126,19 +126,16 @@ public sealed class ImportFileTests : IDisposable
     public void An_empty_file_is_refused_in_each_format()
     {
         Assert.Contains(
-            "there is nothing in the file",
+            "the file is empty",
             Assert.Throws<FailureException>(() => Read("", format: ImportFormat.Csv)).Failure.Facts
         );
         Assert.Contains(
-            "there is nothing in the file",
+            "the file is empty",
             Assert.Throws<FailureException>(() => Read("\n", format: ImportFormat.JsonLines)).Failure.Facts
         );
         File.WriteAllText(_path, " \n\0\0");
         using var source = TextSource.Open(_path);
-        Assert.Equal(
-            "there is nothing in the file",
-            Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message
-        );
+        Assert.Equal("the file is empty", Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message);
     }
 
     [Theory]
@@ -175,16 +172,13 @@ public sealed class ImportFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("id,text\n1,\"big\" al\n", "line 2: text stands behind the closing quote mark")]
-    [InlineData(
-        "id,text\n1,a\n2,\"never closed\n3,b\n",
-        "line 3: a cell begins with a quote mark there and never ends"
-    )]
+    [InlineData("id,text\n1,\"big\" al\n", "line 2: unexpected text after the closing quote")]
+    [InlineData("id,text\n1,a\n2,\"never closed\n3,b\n", "line 3: unterminated quoted cell")]
     [InlineData("id,text\n1\n", "line 2 has 1 cell")]
     [InlineData("Report\n\nid,text,more\n1,a,b\n2,c,d\n", "--skip-lines")]
-    [InlineData("1,5;2,5\n3,1;4,2\n", "can be read in 2 ways")]
-    [InlineData("Report,,\n,,\nid,text,more\n1,a,b\n", "names for 1 of 3 columns")]
-    [InlineData("", "there is nothing in the file")]
+    [InlineData("1,5;2,5\n3,1;4,2\n", "the separator is ambiguous, with 2 candidates")]
+    [InlineData("Report,,\n,,\nid,text,more\n1,a,b\n", "names for only 1 of 3 columns")]
+    [InlineData("", "the file is empty")]
     public void Ambiguous_or_malformed_CSV_is_rejected_with_details(string text, string expected)
     {
         FailureException refused = Assert.Throws<FailureException>(() => Read(text));
@@ -233,14 +227,14 @@ public sealed class ImportFileTests : IDisposable
             Read($"id,name\n1,a\n2,{value}\n", encoding: saved)
         );
 
-        Assert.Contains("line 3 isn't UTF-8", string.Join(' ', refused.Failure.Facts), StringComparison.Ordinal);
+        Assert.Contains("line 3 is not valid UTF-8", string.Join(' ', refused.Failure.Facts), StringComparison.Ordinal);
         using TextSource named = TextSource.Open(_path, saved.WebName);
         Assert.Equal($"1,a|2,{value}", Rows(RowFile.Read(named, ImportFormat.Csv, new ImportOptions())));
     }
 
     [Theory]
     [InlineData(true, "--encoding", "graft import")]
-    [InlineData(false, "save it as UTF-8", "iconv")]
+    [InlineData(false, "save the file as UTF-8", "iconv")]
     public void The_encoding_flag_is_suggested_only_where_it_exists(bool takesEncoding, string advice, string command)
     {
         File.WriteAllBytes(_path, [.. "name\nMu"u8, 0xF1, .. "oz\n"u8]);
@@ -259,7 +253,7 @@ public sealed class ImportFileTests : IDisposable
         FailureException refused = Assert.Throws<FailureException>(() => TextSource.Open(_path));
 
         Assert.Contains(
-            "line 3 isn't UTF-8, though other lines are",
+            "line 3 is not valid UTF-8, although other lines are",
             refused.Failure.Facts[0],
             StringComparison.Ordinal
         );
@@ -308,7 +302,7 @@ public sealed class ImportFileTests : IDisposable
             Read("{\"id\":1}\n{\"Id\":2,\"id\":3}", format: ImportFormat.JsonLines)
         );
 
-        Assert.Contains("line 2 has 'id' twice", refused.Failure.Facts[0], StringComparison.Ordinal);
+        Assert.Contains("line 2 has the duplicate key 'id'", refused.Failure.Facts[0], StringComparison.Ordinal);
     }
 
     [Theory]
@@ -363,22 +357,30 @@ public sealed class ImportFileTests : IDisposable
     [InlineData(
         "id,a\n1,99.90\n2,1234.50\n",
         "",
-        "a is REAL, so 99.90 is stored as a number; --type a=TEXT keeps " + "what is written"
+        "a is REAL, so 99.90 is stored as a number; use --type a=TEXT to keep the values as written"
     )]
     [InlineData(
         "id,a\n1,1.10\n2,1.20\n",
         "",
         "a is REAL, so 1.10 is stored as a number. 1.10 and 1.20 could be "
-            + "versions: --type a=TEXT keeps what is written"
+            + "versions: use --type a=TEXT to keep the values as written"
     )]
-    [InlineData("id;a\n1;99,5\n", "", "a is REAL, so 99,5 is stored as a number; --type a=TEXT keeps what is written")]
+    [InlineData(
+        "id;a\n1;99,5\n",
+        "",
+        "a is REAL, so 99,5 is stored as a number; use --type a=TEXT to keep the values as written"
+    )]
     [InlineData(
         "id,a\n1,1.9\n2,1.10\n",
         "",
-        "a is TEXT, because 1.10 would change as a number; --type a=NUMERIC has " + "numbers"
+        "a is TEXT, because 1.10 would change if stored as a number; use --type a=NUMERIC to store numbers"
     )]
-    [InlineData("id,a\n1,\"1,234\"\n", "", "a is TEXT, because SQLite reads no number in 1,234")]
-    [InlineData("id,a\n1,\"1,234\"\n", "REAL", "a is REAL, and SQLite reads no number in 1,234: it's stored as text")]
+    [InlineData("id,a\n1,\"1,234\"\n", "", "a is TEXT, because SQLite can't parse 1,234 as a number")]
+    [InlineData(
+        "id,a\n1,\"1,234\"\n",
+        "REAL",
+        "a is REAL, but SQLite can't parse 1,234 as a number, so that value is stored as text"
+    )]
     [InlineData("id,a\n1,1.10\n", "REAL", "a is REAL, so 1.10 is stored as a number")]
     [InlineData("id,a\n1,1.10\n", "TEXT", null)]
     [InlineData("id,a\n1,2026-12-01\n", "", null)]
@@ -408,7 +410,7 @@ public sealed class ImportFileTests : IDisposable
         Assert.Equal($"INSERT INTO \"t\"({names}) VALUES(?,?)", target.Insert);
         Assert.Equal(stored, string.Join(',', target.Stored));
         Assert.Equal(
-            text == "3,4\n" ? [] : ["total is generated: t computes it, and the values in the file are left out"],
+            text == "3,4\n" ? [] : ["total is a generated column of t, so the values in the file are ignored"],
             target.Notes
         );
     }
@@ -428,8 +430,8 @@ public sealed class ImportFileTests : IDisposable
 
     [Theory]
     [InlineData("504B0304", "a ZIP archive")]
-    [InlineData("53514C69746520666F726D6174203300", "a whole database")]
-    [InlineData("89504E470D0A1A0A", "an image")]
+    [InlineData("53514C69746520666F726D6174203300", "is a SQLite database, not text")]
+    [InlineData("89504E470D0A1A0A", "a PNG image")]
     public void A_binary_file_is_rejected_with_its_detected_type(string head, string what)
     {
         File.WriteAllBytes(_path, [.. Convert.FromHexString(head), .. new byte[200]]);
@@ -449,7 +451,7 @@ public sealed class ImportFileTests : IDisposable
         File.WriteAllBytes(_path, noise);
 
         Assert.Contains(
-            "An encrypted database looks like this",
+            "If it is an encrypted database",
             Assert.Throws<FailureException>(() => TextSource.Open(_path)).Failure.Message,
             StringComparison.Ordinal
         );

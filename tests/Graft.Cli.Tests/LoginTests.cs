@@ -12,21 +12,21 @@ public sealed class LoginTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Theory]
-    [InlineData("exclude each other", "status", "--user", "ada", "--token-file", "x")]
-    [InlineData("the file 'there/is/none' can't be read", "status", "--token-file", "there/is/none")]
-    [InlineData("that is no token of Graft's", "status", "--token", "secret")]
-    [InlineData("--user ada needs a password", "status", "--user", "ada")]
-    [InlineData("--key needs --cert", "status", "--key", "x.key")]
-    [InlineData("there is no permission 'wirte'", "user", "add", "ada", "wirte")]
-    [InlineData("no colon", "user", "add", "a:b")]
-    [InlineData("a new password is needed", "user", "add", "ada")]
-    [InlineData("--expires: expected a time such as 12h or 30d", "token", "create", "ada", "--expires", "soon")]
+    [InlineData("are mutually exclusive", "status", "--user", "ada", "--token-file", "x")]
+    [InlineData("can't read the file 'there/is/none'", "status", "--token-file", "there/is/none")]
+    [InlineData("the token is not a valid Graft token", "status", "--token", "secret")]
+    [InlineData("--user ada requires a password", "status", "--user", "ada")]
+    [InlineData("--key requires --cert", "status", "--key", "x.key")]
+    [InlineData("unknown permission 'wirte'", "user", "add", "ada", "wirte")]
+    [InlineData("without colons", "user", "add", "a:b")]
+    [InlineData("a new password is required", "user", "add", "ada")]
+    [InlineData("--expires: expected a duration such as 12h or 30d", "token", "create", "ada", "--expires", "soon")]
     [InlineData("--advertise HOST:8080", "start", "0.0.0.0:8080", "--allow-anonymous")]
-    [InlineData("--secret-file FILE has everybody log in", "start", "0.0.0.0:8080")]
-    [InlineData("listens with TLS needs a certificate", "start", "127.0.0.1:0", "--ca", "ca.pem")]
-    [InlineData("--allow-plain needs --cert", "start", "127.0.0.1:0", "--allow-plain")]
+    [InlineData("use --secret-file FILE to require authentication", "start", "0.0.0.0:8080")]
+    [InlineData("uses TLS requires a certificate", "start", "127.0.0.1:0", "--ca", "ca.pem")]
+    [InlineData("--allow-plain requires --cert", "start", "127.0.0.1:0", "--allow-plain")]
     [InlineData(
-        "--require-cert and --allow-plain exclude each other",
+        "--require-cert and --allow-plain can't be used together",
         "start",
         "127.0.0.1:0",
         "--allow-plain",
@@ -36,7 +36,7 @@ public sealed class LoginTests : IDisposable
         "--ca",
         "x.pem"
     )]
-    [InlineData("--require-cert needs --ca", "start", "127.0.0.1:0", "--require-cert", "--cert", "x.pem")]
+    [InlineData("--require-cert requires --ca", "start", "127.0.0.1:0", "--require-cert", "--cert", "x.pem")]
     public async Task Invalid_security_options_are_rejected_before_connecting(string expected, params string[] typed)
     {
         TestTerminal graft = await new TestTerminal().ExpectAsync(2, typed);
@@ -45,7 +45,7 @@ public sealed class LoginTests : IDisposable
     }
 
     [Fact]
-    public async Task A_token_on_the_command_line_is_taken_with_a_warning()
+    public async Task A_token_on_the_command_line_is_accepted_with_a_warning()
     {
         (string token, _, _) = Credential.NewToken();
 
@@ -60,7 +60,11 @@ public sealed class LoginTests : IDisposable
             token
         );
 
-        Assert.StartsWith("warning: others on this machine can see a token", graft.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "warning: a token on the command line is visible to other users",
+            graft.Error,
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain(token, graft.Error, StringComparison.Ordinal);
     }
 
@@ -162,7 +166,7 @@ public sealed class LoginTests : IDisposable
         );
 
         Assert.Contains(_file, graft.Error, StringComparison.Ordinal);
-        Assert.Contains($"bytes that aren't {expected}. Save the file as UTF-8", graft.Error, StringComparison.Ordinal);
+        Assert.Contains($"is not valid {expected}. Save it as UTF-8", graft.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -174,6 +178,6 @@ public sealed class LoginTests : IDisposable
 
         TestTerminal graft = await terminal.ExpectAsync(2, typed);
 
-        Assert.Contains($"{variable} has letters that aren't UTF-8", graft.Error, StringComparison.Ordinal);
+        Assert.Contains($"{variable} is not valid UTF-8", graft.Error, StringComparison.Ordinal);
     }
 }

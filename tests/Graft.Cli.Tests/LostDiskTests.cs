@@ -30,7 +30,7 @@ public sealed class LostDiskTests
         Failure refused = Assert.Throws<FailureException>(() => NodeNames.FindMember(View, called)).Failure;
 
         Assert.Equal(FailureCode.Refused, refused.Code);
-        Assert.Contains("n3 at 10.0.0.3:8080, last heard: 9 s", refused.Facts);
+        Assert.Contains("n3 at 10.0.0.3:8080, last contact: 9 s", refused.Facts);
         Assert.Equal(new NodeId(3), NodeNames.FindMember(View, "n3").Node);
         Assert.Equal(new NodeId(2), NodeNames.FindMember(View, "b").Node);
     }
@@ -64,7 +64,7 @@ public sealed class LostDiskTests
     [Fact]
     public void A_voter_that_is_down_is_started_again_or_replaced()
     {
-        const string Advice = "start c again. If its machine is lost, replace it";
+        const string Advice = "restart c. If its machine is permanently lost, replace the member";
         MembersView lost = View with { Members = View.Members.RemoveAt(3) };
         var checks = new Checks();
         ClusterChecks.AddMembers(checks, lost);
@@ -82,7 +82,7 @@ public sealed class LostDiskTests
         MembersView view = View with { Members = View.Members.SetItem(3, successor with { Member = joining }) };
 
         Assert.EndsWith(
-            "is back as a new node; when that votes, remove the old member: graft member remove n3\n",
+            "rejoined as a new node; once the new node is a voter, remove the old member: graft member remove n3\n",
             StatusText.Advice(view),
             StringComparison.Ordinal
         );
@@ -101,7 +101,7 @@ public sealed class LostDiskTests
         };
         MembersView view = View with { Members = View.Members.SetItem(2, old).SetItem(3, joining) };
 
-        Assert.Equal("next: c hasn't answered yet. Look again: graft status\n", StatusText.Advice(view));
+        Assert.Equal("next: c has not responded yet. Check again: graft status\n", StatusText.Advice(view));
     }
 
     [Fact]

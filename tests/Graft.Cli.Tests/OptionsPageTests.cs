@@ -35,17 +35,22 @@ public sealed class OptionsPageTests
                 "",
                 "## A node in a host: `GraftOptions`",
                 "",
-                "These come from the configuration section that you give to `AddGraft`, here `Graft`: `Graft:Listen` in `appsettings.json`,",
-                "`--Graft:Listen` on the command line, `Graft__Listen` in the environment. Lists have numbers: `Graft:Join:0`. Times are",
+                "These come from the configuration section that you give to `AddGraft`, here `Graft`: "
+                    + "`Graft:Listen` in `appsettings.json`,",
+                "`--Graft:Listen` on the command line, `Graft__Listen` in the environment. Lists have numbers: "
+                    + "`Graft:Join:0`. Times are",
                 "`hours:minutes:seconds`, so 200 ms is `00:00:00.2`. An unknown name is an error.",
                 "",
                 .. OptionsTable.Of(new GraftOptions()),
                 "",
                 "## A node in code: `NodeOptions`",
                 "",
-                "For `GraftNode.StartAsync`. It has all options above but `ConfigureNode`, with addresses as `NodeAddress`, and to create a",
-                "cluster you set `Found`. In addition it has the options below. A configuration section can set those of them that",
-                "are a text or a number or a time, too: `Graft:Name`, `Graft:CommandBytesMax`. For the others there is `ConfigureNode`.",
+                "For `GraftNode.StartAsync`. It has all options above but `ConfigureNode`, with addresses as "
+                    + "`NodeAddress`, and to create a",
+                "cluster you set `Found`. In addition it has the options below. "
+                    + "A configuration section can set those of them that",
+                "are a text or a number or a time, too: `Graft:Name`, `Graft:CommandBytesMax`. "
+                    + "For the others there is `ConfigureNode`.",
                 "",
                 .. OptionsTable.Of(new NodeOptions(), without: typeof(GraftOptions)),
                 "",
@@ -55,7 +60,8 @@ public sealed class OptionsPageTests
                 "",
                 "## A server with a database: `ServerOptions`",
                 "",
-                $"For `GraftServer.StartAsync`. As for a node are {string.Join(", ", OfNodes.Select(static name => $"`{name}`"))}.",
+                "For `GraftServer.StartAsync`. As for a node are "
+                    + $"{string.Join(", ", OfNodes.Select(static name => $"`{name}`"))}.",
                 "",
                 .. OptionsTable.Of(new ServerOptions(), known: OfNodes),
                 "",

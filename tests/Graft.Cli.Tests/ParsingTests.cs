@@ -23,20 +23,20 @@ public sealed class ParsingTests
     }
 
     [Theory]
-    [InlineData("'--consistenc' is no flag of graft query", "query", "--consistenc", "stale", "SELECT 1")]
+    [InlineData("unknown flag '--consistenc' for graft query", "query", "--consistenc", "stale", "SELECT 1")]
     [InlineData("did you mean: --consistency", "query", "--consistenc", "stale", "SELECT 1")]
-    [InlineData("'1' is one argument too many for graft query", "query", "SELECT", "1")]
-    [InlineData("put SQL in quotes", "query", "SELECT", "1")]
+    [InlineData("unexpected argument '1' for graft query", "query", "SELECT", "1")]
+    [InlineData("put the SQL in quotes", "query", "SELECT", "1")]
     [InlineData("'lst' is not a graft member command", "member", "lst")]
     [InlineData("try: graft start ADDRESS -c PEER", "join", "127.0.0.1:8080")]
-    [InlineData("expected SQL as one argument", "query")]
-    [InlineData("expected SQL as one argument", "command", "-f", "x.sql", "SELECT 1")]
-    [InlineData("there is no file '/there/is/none.sql'", "command", "-f", "/there/is/none.sql")]
+    [InlineData("expected SQL from exactly one source", "query")]
+    [InlineData("expected SQL from exactly one source", "command", "-f", "x.sql", "SELECT 1")]
+    [InlineData("the file '/there/is/none.sql' does not exist", "command", "-f", "/there/is/none.sql")]
     [InlineData("-c: expected <host>:<port>, found 'nowhere'", "query", "SELECT 1", "-c", "nowhere")]
     [InlineData("-c: expected <host>:<port>, found '127.0.0.1:0'", "status", "-c", "127.0.0.1:0")]
-    [InlineData("--timeout: expected a time such as 500ms, 5s or 1m, found '5'", "status", "--timeout", "5")]
+    [InlineData("--timeout: expected a duration such as 500ms, 5s or 1m, found '5'", "status", "--timeout", "5")]
     [InlineData("--output: expected table, wide, json, jsonl, csv or sheet, found 'xml'", "status", "-o", "xml")]
-    [InlineData("exclude each other", "query", "--consistency", "stale", "--at-least", "5", "SELECT 1")]
+    [InlineData("are mutually exclusive", "query", "--consistency", "stale", "--at-least", "5", "SELECT 1")]
     [InlineData(
         "--consistency: expected linearizable, lease or stale, found 'strong'",
         "query",
@@ -44,12 +44,12 @@ public sealed class ParsingTests
         "strong",
         "SELECT 1"
     )]
-    [InlineData("--limit: expected a number above zero, found 0", "query", "--limit", "0", "SELECT 1")]
+    [InlineData("--limit: expected a positive number, found 0", "query", "--limit", "0", "SELECT 1")]
     [InlineData("-p: expected name=value, found 'ada'", "command", "-p", "ada", "SELECT 1")]
-    [InlineData("there is no help on 'qury'", "help", "qury")]
-    [InlineData("there is no completion for 'csh'", "completion", "csh")]
-    [InlineData("graft completion needs one more argument: shell", "completion")]
-    [InlineData("--before needs a value: entry", "restore", "archive", "--before", "--archive-key", "key")]
+    [InlineData("no help found for 'qury'", "help", "qury")]
+    [InlineData("unsupported shell 'csh'", "completion", "csh")]
+    [InlineData("missing argument for graft completion: shell", "completion")]
+    [InlineData("--before requires a value: entry", "restore", "archive", "--before", "--archive-key", "key")]
     [InlineData("--before: expected", "restore", "archive", "--before=--archive-key")]
     public async Task Usage_errors_are_written_to_stderr(string expected, params string[] typed)
     {
@@ -74,7 +74,7 @@ public sealed class ParsingTests
         }
 
         TestTerminal start = await new TestTerminal().ExpectAsync(2, "start", "127.0.0.1:8080", "-c");
-        Assert.Contains("-c needs a value", start.Talk, StringComparison.Ordinal);
+        Assert.Contains("-c requires a value", start.Talk, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class ParsingTests
                     "--",
                     "program"
                 );
-                Assert.Contains($"{option.Name} needs a value", graft.Talk, StringComparison.Ordinal);
+                Assert.Contains($"{option.Name} requires a value", graft.Talk, StringComparison.Ordinal);
             }
         }
     }
@@ -121,7 +121,7 @@ public sealed class ParsingTests
 
         graft = new TestTerminal { Variables = { ["GRAFT_TIMEOUT"] = "soon" } };
         await graft.ExpectAsync(2, "status");
-        Assert.Contains("GRAFT_TIMEOUT: expected a time", graft.Error, StringComparison.Ordinal);
+        Assert.Contains("GRAFT_TIMEOUT: expected a duration", graft.Error, StringComparison.Ordinal);
 
         graft = new TestTerminal { Variables = { ["GRAFT_OUTPUT"] = "json" } };
         await graft.ExpectAsync(2, "statu");

@@ -34,7 +34,7 @@ public sealed class PlainLoginTests : IDisposable
         TestTerminal graft = await RunAsync(isAllowed ? 0 : 4, isAllowed ? ["--plain-login"] : []);
 
         Assert.Equal(isAllowed, _heard.ToString().Contains(Sent, StringComparison.Ordinal));
-        Assert.Equal(!isAllowed, graft.Talk.Contains("would cross the network unencrypted", StringComparison.Ordinal));
+        Assert.Equal(!isAllowed, graft.Talk.Contains("over an unencrypted connection", StringComparison.Ordinal));
         Assert.Equal(!isAllowed, graft.Talk.Contains("--plain-login", StringComparison.Ordinal));
     }
 

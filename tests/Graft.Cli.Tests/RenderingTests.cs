@@ -139,7 +139,8 @@ public sealed class RenderingTests
         );
 
         Assert.Equal(
-            """{"apiVersion":"v1","kind":"QueryResult","columns":["v"],"types":["INTEGER"],"rows":[[null],[9223372036854775807],[1.0],[{"$real":"Inf"}],["a\"ü"],[{"$blob":"AQI="}]],"index":7}"""
+            """{"apiVersion":"v1","kind":"QueryResult","columns":["v"],"types":["INTEGER"],"rows":[[null],["""
+                + """9223372036854775807],[1.0],[{"$real":"Inf"}],["a\"ü"],[{"$blob":"AQI="}]],"index":7}"""
                 + "\n",
             json
         );
@@ -187,7 +188,7 @@ public sealed class RenderingTests
     {
         Assert.Equal(
             """
-            c2a  HEALTHY  3/3 voters up, can lose 1
+            c2a  HEALTHY  3/3 voters up, tolerates 1 failure
 
             NODE  ROLE      VOTER  ADDRESS         INDEX  TRAILS BY         SEEN
             n1    leader    yes    127.0.0.1:8080  4,217          -          now
@@ -195,8 +196,8 @@ public sealed class RenderingTests
             n3    follower  yes    127.0.0.1:8082  4,215          2        60 ms
             n4    learner   no     -               3,416        801  down 14.2 s
 
-            term 7   index 4,217   members since index 12
-            next: start n4 again. If its machine is lost, remove it: graft member remove n4
+            term 7   index 4,217   membership index 12
+            next: restart n4. If its machine is permanently lost, remove the member: graft member remove n4
 
             """,
             StatusText.ForPeople(new ClusterId(42), View(3), MemberHealth.None, TableFormat.Plain)
@@ -204,7 +205,7 @@ public sealed class RenderingTests
     }
 
     [Theory]
-    [InlineData(3, "OK 3/3 voters up, can lose 1", "HEALTHY")]
+    [InlineData(3, "OK 3/3 voters up, tolerates 1 failure", "HEALTHY")]
     [InlineData(2, "WARNING degraded: 2/3 voters up, 2 needed", "DEGRADED")]
     [InlineData(1, "CRITICAL no-quorum: 1/3 voters up, 2 needed", "NO QUORUM")]
     public void A_check_is_one_line(int up, string expected, string word)
@@ -249,7 +250,7 @@ public sealed class RenderingTests
     }
 
     [Fact]
-    public void A_list_has_the_columns_that_are_asked_for_or_that_there_is_room_for()
+    public void A_table_shows_the_requested_columns_or_those_that_fit()
     {
         string[] header = ["node", "?>index", "?seen", "+trails by"];
         string[][] rows =
@@ -271,7 +272,7 @@ public sealed class RenderingTests
             (TableFormat.Plain with { Format = OutputFormat.Csv, Columns = ["Trails-By", "index"] }).Of(header, rows)
         );
         Assert.Contains(
-            "there is no column 'nod'",
+            "unknown column 'nod'",
             Assert
                 .Throws<FailureException>(() => (TableFormat.Plain with { Columns = ["nod"] }).Of(header, rows))
                 .Message,
@@ -291,8 +292,8 @@ public sealed class RenderingTests
         string shown = trail.ToString();
 
         Assert.Contains("\nentries/s       0  #_\n", shown, StringComparison.Ordinal);
-        Assert.Contains("127.0.0.1:8080 leads (term 7)", shown, StringComparison.Ordinal);
-        Assert.Contains("doesn't answer as leader any more", shown, StringComparison.Ordinal);
+        Assert.Contains("127.0.0.1:8080 is the leader (term 7)", shown, StringComparison.Ordinal);
+        Assert.Contains("is no longer responding as leader", shown, StringComparison.Ordinal);
         Assert.Equal("_.-=#", StatusHistory.Line([0, 1, 2, 3, 4]));
         Assert.Equal("__", StatusHistory.Line([0, 0]));
     }
@@ -316,7 +317,7 @@ public sealed class RenderingTests
         Assert.StartsWith("c2a  NO QUORUM  1/3 voters up, 2 needed\n", shown, StringComparison.Ordinal);
         Assert.Contains("--consistency stale", shown, StringComparison.Ordinal);
         Assert.Contains(
-            "see whether 127.0.0.1:2 and 127.0.0.1:3 run, also at another address: graft help no-quorum",
+            "check whether 127.0.0.1:2 and 127.0.0.1:3 are running, possibly at another address: graft help no-quorum",
             shown,
             StringComparison.Ordinal
         );

@@ -21,7 +21,7 @@ public sealed class RestoreTests
             await File.WriteAllTextAsync(file, text, TestContext.Current.CancellationToken);
 
             Assert.Contains(
-                "it makes no table",
+                "the file creates no tables",
                 (await new TestTerminal().ExpectAsync(6, "restore", file, "--yes")).Talk,
                 StringComparison.Ordinal
             );
@@ -116,10 +116,10 @@ public sealed class RestoreTests
             TestTerminal restored = await new TestTerminal().ExpectAsync(6, "restore", database, "--yes", "-c", peer);
             TestTerminal imported = await new TestTerminal().ExpectAsync(6, "import", migration, "-c", peer);
 
-            Assert.Contains("the cluster refused the database", restored.Talk, StringComparison.Ordinal);
+            Assert.Contains("the cluster rejected the database", restored.Talk, StringComparison.Ordinal);
             Assert.Contains("encoded as UTF-16le", restored.Talk, StringComparison.Ordinal);
             Assert.Equal(restored.Talk, tried.Talk);
-            Assert.Contains("the cluster refused the file", imported.Talk, StringComparison.Ordinal);
+            Assert.Contains("the cluster rejected the file", imported.Talk, StringComparison.Ordinal);
             Assert.Contains("no such table: missing", imported.Talk, StringComparison.Ordinal);
         }
         finally
@@ -174,8 +174,8 @@ public sealed class RestoreTests
                 isEnforced
                     ?
                     [
-                        $"{database} breaks foreign keys, and is restored as it is:",
-                        "  rows of orders that refer to missing rows of buyers: 2",
+                        $"{database} has foreign key violations, which will be restored unchanged:",
+                        "  rows in orders that reference missing rows in buyers: 2",
                     ]
                     : [],
                 told.Take(2)

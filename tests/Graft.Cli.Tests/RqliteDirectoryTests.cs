@@ -19,7 +19,7 @@ public sealed class RqliteDirectoryTests
                 path
             );
 
-            Assert.Contains("holds a node of rqlite", graft.Talk, StringComparison.Ordinal);
+            Assert.Contains("is an rqlite data directory", graft.Talk, StringComparison.Ordinal);
             Assert.Contains("graft restore rqlite.db", graft.Talk, StringComparison.Ordinal);
             Assert.Equal(["raft.db"], Directory.EnumerateFileSystemEntries(path).Select(Path.GetFileName));
         }

@@ -26,13 +26,13 @@ public sealed class RqliteFlagsTests
 
     [Theory]
     [InlineData(
-        "'-http-addr' is no flag of graft start rqlite's -http-addr is here: the address itself",
+        "unknown flag '-http-addr' for graft start rqlite flag -http-addr; graft equivalent: graft start HOST:PORT",
         "start",
         "-http-addr",
         "localhost:4001"
     )]
     [InlineData(
-        "rqlite's -raft-addr is here: the address itself",
+        "rqlite flag -raft-addr; graft equivalent: graft start HOST:PORT",
         "start",
         "-http-addr",
         "localhost:4001",
@@ -40,16 +40,20 @@ public sealed class RqliteFlagsTests
         "localhost:4002",
         "node.1"
     )]
-    [InlineData("rqlite's --node-id is here: --name NAME", "start", "--node-id=1", "node.1")]
+    [InlineData("rqlite flag --node-id; graft equivalent: --name NAME", "start", "--node-id=1", "node.1")]
     [InlineData("try: graft help from-rqlite", "start", "-fk")]
-    [InlineData("'-data' is no flag of graft start it has two hyphens: --data", "start", "-data", "node.1")]
+    [InlineData("unknown flag '-data' for graft start use two hyphens: --data", "start", "-data", "node.1")]
     [InlineData(
-        "'-cluster' is no flag of graft status it has two hyphens: --cluster",
+        "unknown flag '-cluster' for graft status use two hyphens: --cluster",
         "status",
         "-cluster",
         "127.0.0.1:1"
     )]
-    [InlineData("'-host' is no flag of graft status a flag of more than one letter has two hyphens", "status", "-host")]
+    [InlineData(
+        "unknown flag '-host' for graft status flags longer than one letter must start with two hyphens",
+        "status",
+        "-host"
+    )]
     public async Task An_rqlite_style_flag_is_rejected_with_its_equivalent(string expected, params string[] typed)
     {
         TestTerminal graft = await new TestTerminal().ExpectAsync(2, typed);
@@ -67,7 +71,7 @@ public sealed class RqliteFlagsTests
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "there is no file '-http'",
+            "the file '-http' does not exist",
             (await new TestTerminal().ExpectAsync(2, "command", "-f", "-http")).Error,
             StringComparison.Ordinal
         );

@@ -71,12 +71,20 @@ public sealed class RunTests
 
     [Theory]
     [InlineData("--trust-proxy: \"x\" came", "--trust-proxy", "x", "127.0.0.1:1", "--database", "a.db", "--", "x")]
-    [InlineData("has none of the addresses", "-c", "198.51.100.1:1,198.51.100.2:1", "--database", "a.db", "--", "x")]
+    [InlineData(
+        "none of the addresses in -c belongs to this machine",
+        "-c",
+        "198.51.100.1:1,198.51.100.2:1",
+        "--database",
+        "a.db",
+        "--",
+        "x"
+    )]
     [InlineData("has 2 of the addresses", "-c", "127.0.0.1:1,127.0.0.1:2", "--database", "a.db", "--", "x")]
-    [InlineData("needs the program behind --", "--database", "a.db", "serve")]
-    [InlineData("two files are called a.db", "--database", "a.db", "--database", "old/a.db", "--", "x")]
+    [InlineData("put the application's command after --", "--database", "a.db", "serve")]
+    [InlineData("more than one file is named 'a.db'", "--database", "a.db", "--database", "old/a.db", "--", "x")]
     [InlineData("--archive: graft run doesn't support", "--archive", "backups", "--database", "a.db", "--", "x")]
-    [InlineData("--database is missing", "--", "x")]
+    [InlineData("--database is required", "--", "x")]
     public void Invalid_arguments_are_rejected_with_a_message(string expected, params string[] typed) =>
         Assert.Contains(
             expected,
@@ -110,8 +118,8 @@ public sealed class RunTests
         ClusterChecks.AddNodes(checks, reports, TimeSpan.FromDays(1));
         ArchiveChecks.Add(checks, reports);
 
-        Assert.Contains("doesn't contain the program's databases", checks.ToString(), StringComparison.Ordinal);
-        Assert.Contains("no node knows of a backup", checks.ToString(), StringComparison.Ordinal);
+        Assert.Contains("doesn't contain the application's databases", checks.ToString(), StringComparison.Ordinal);
+        Assert.Contains("no node has a record of a backup", checks.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("writes are archived", checks.ToString(), StringComparison.Ordinal);
     }
 

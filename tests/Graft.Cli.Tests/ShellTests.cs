@@ -150,11 +150,12 @@ public sealed class ShellTests
         Assert.Equal("", DotCommands.Set(settings, [".nullvalue", "-"]));
         Assert.Equal("", DotCommands.Set(settings, [".consistency", "stale"]));
         Assert.Equal(
-            "mode box, nullvalue '-', consistency local\nheaders off, timer on, changes off, plan off, echo off, bail off\n",
+            "mode box, nullvalue '-', consistency local\nheaders off, timer on, changes off, plan off, echo "
+                + "off, bail off\n",
             DotCommands.Set(settings, [".show"])
         );
         Assert.StartsWith(
-            "box; there are: box table",
+            "box; valid values: box table",
             DotCommands.Set(settings, [".mode", "wide"]),
             StringComparison.Ordinal
         );
@@ -163,7 +164,7 @@ public sealed class ShellTests
             Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".tabels"])).Failure.Facts
         );
         Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".headers", "maybe"]));
-        Assert.Equal("off; there are: on off\n", DotCommands.Set(settings, [".headers"]));
+        Assert.Equal("off; valid values: on off\n", DotCommands.Set(settings, [".headers"]));
         Assert.Equal("", DotCommands.Set(settings, [".params", ":id=7"]));
         Assert.Equal(":id = 7\n", DotCommands.Set(settings, [".params"]));
         Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".width", "wide"]));
@@ -394,7 +395,7 @@ public sealed class ShellTests
     public async Task An_unknown_mode_is_rejected()
     {
         Assert.Contains(
-            "there is no mode 'wide'",
+            "unknown mode 'wide'",
             (await new TestTerminal().ExpectAsync(2, "sql", "--mode", "wide", "SELECT 1")).Error,
             StringComparison.Ordinal
         );

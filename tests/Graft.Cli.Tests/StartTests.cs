@@ -115,7 +115,8 @@ public sealed class StartTests
 
         Assert.Empty(answers);
         Assert.Matches(
-            "^waiting for db1:8080: the name db1 doesn't resolve yet \\(.*\\)\nwaiting for db1:8080: this machine doesn't have the address 198.51.100.1 yet\n$",
+            "^waiting for db1:8080: the name db1 doesn't resolve yet \\(.*\\)\nwaiting for db1:8080: "
+                + "this machine doesn't have the address 198.51.100.1 yet\n$",
             graft.Error
         );
 
@@ -179,9 +180,9 @@ public sealed class StartTests
     [Theory]
     [InlineData("expected trace, debug, info, warn, error, none, found 'loud'", "start", "--log-level", "loud")]
     [InlineData("--foreign-keys: expected on or off, found 'maybe'", "start", "--foreign-keys", "maybe")]
-    [InlineData("--time-zone: there is no time zone 'Mars'", "start", "--time-zone", "Mars")]
-    [InlineData("--time-zone: the rule 'CET-1CEST' is malformed", "start", "--time-zone", "CET-1CEST")]
-    [InlineData("--election-timeout: expected a time", "start", "--election-timeout", "300")]
+    [InlineData("--time-zone: unknown time zone 'Mars'", "start", "--time-zone", "Mars")]
+    [InlineData("--time-zone: invalid time zone rule 'CET-1CEST'", "start", "--time-zone", "CET-1CEST")]
+    [InlineData("--election-timeout: expected a duration", "start", "--election-timeout", "300")]
     [InlineData("--advertise: expected <host>:<port>", "start", "--advertise", "here")]
     [InlineData(
         "--name: expected 1 to 63 letters, digits, dots, hyphens or underscores, found 'a b'",
@@ -190,14 +191,14 @@ public sealed class StartTests
         "a b"
     )]
     [InlineData(
-        "--election-timeout: expected a time from 50 ms to 1 min, found 1 ms",
+        "--election-timeout: expected a duration from 50 ms to 1 min, found 1 ms",
         "start",
         "--election-timeout",
         "1ms"
     )]
-    [InlineData("there is no file 'nowhere' for the secret", "start", "--secret-file", "nowhere")]
+    [InlineData("secret file 'nowhere' does not exist", "start", "--secret-file", "nowhere")]
     [InlineData(
-        "--bootstrap and --no-bootstrap exclude each other",
+        "--bootstrap and --no-bootstrap can't be used together",
         "start",
         "--bootstrap",
         "--no-bootstrap",
@@ -205,7 +206,7 @@ public sealed class StartTests
         "nowhere"
     )]
     [InlineData(
-        "--force-new and --no-bootstrap exclude each other",
+        "--force-new and --no-bootstrap can't be used together",
         "start",
         "--force-new",
         "--no-bootstrap",

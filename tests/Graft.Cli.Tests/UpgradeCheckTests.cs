@@ -11,9 +11,11 @@ public sealed class UpgradeCheckTests
     public void An_upgrade_can_be_rolled_back_until_the_last_node_is_upgraded() =>
         Assert.Equal(
             """
-              ok    the cluster can go over to graft 0.2.0, one node after the other
-                      until the last node runs it, you can go back: install graft 0.1.0
-                      again. After that only a backup leads back, so make one now
+              ok    the cluster is ready for a rolling upgrade to graft 0.2.0, one node at
+                    a time
+                      until the last node is upgraded, you can roll back by reinstalling
+                      graft 0.1.0. After that, the only way to roll back is to restore a
+                      backup, so make one now
                       run: graft help upgrade
 
             """,
@@ -23,7 +25,7 @@ public sealed class UpgradeCheckTests
     [Fact]
     public void A_partial_upgrade_reports_its_progress() =>
         Assert.Contains(
-            "can go on to graft 0.2.0: 1 of 3 nodes run it",
+            "upgrade to graft 0.2.0 can continue: 1 of 3 nodes upgraded",
             Look(voters: 3, down: 0, "0.2.0", "0.1.0", "0.1.0"),
             StringComparison.Ordinal
         );
@@ -33,7 +35,7 @@ public sealed class UpgradeCheckTests
     [InlineData(1, 0)]
     public void A_restart_that_would_lose_quorum_gets_a_warning(int voters, int down) =>
         Assert.Contains(
-            "warn  don't restart a node with graft 0.2.0 yet",
+            "warn  don't upgrade any node to graft 0.2.0 yet",
             Look(voters, down, [.. Enumerable.Repeat("0.1.0", voters - down)]),
             StringComparison.Ordinal
         );

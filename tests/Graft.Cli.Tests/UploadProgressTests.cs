@@ -19,7 +19,7 @@ public sealed class UploadProgressTests
             shown,
             StringComparison.Ordinal
         );
-        Assert.EndsWith("all nodes check it and put it in place ...\n", shown, StringComparison.Ordinal);
+        Assert.EndsWith("waiting for all nodes to verify and apply the upload ...\n", shown, StringComparison.Ordinal);
     }
 
     /// <summary>An older node does not report progress, but still performs the load.</summary>

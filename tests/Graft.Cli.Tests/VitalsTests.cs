@@ -46,13 +46,13 @@ public sealed class VitalsTests
 
         Assert.Equal(
             """
-            c2a  HEALTHY  2/2 voters up, can lose 0
+            c2a  HEALTHY  2/2 voters up, tolerates 0 failures
 
             NODE  ROLE      VOTER  ADDRESS         INDEX  TRAILS BY  SEEN  DISK FREE
             ann   leader    yes    127.0.0.1:8080  4,217          -   now     212 GB
             bob   follower  yes    127.0.0.1:8081  4,217          0  0 ms     198 GB
 
-            term 7   index 4,217   members since index 12
+            term 7   index 4,217   membership index 12
             writes 6/s   commit p50 1.9 ms, p99 7.4 ms
             database 112 MB   log 67 MB   last backup 3 h ago
 
@@ -88,8 +88,8 @@ public sealed class VitalsTests
         string shown = StatusText.ForPeople(new ClusterId(42), View, Vitals(ann, bob), TableFormat.Plain);
 
         Assert.Contains(
-            "\ntransactions 3 open, oldest 12 s   5 MB kept for them   2,400 committed   "
-                + "6 in conflict (person 3, todo 3)\n",
+            "\ntransactions 3 open, oldest 12 s   5 MB retained   2,400 committed   "
+                + "6 conflicts (person 3, todo 3)\n",
             shown,
             StringComparison.Ordinal
         );
@@ -98,16 +98,16 @@ public sealed class VitalsTests
     [Theory]
     [InlineData(
         29,
-        "next: renew the certificate of bob: ends on 2026-12-20\n",
-        "warn  the certificate of bob, or its authority, ends on 2026-12-20"
+        "next: renew the certificate of bob: expires on 2026-12-20\n",
+        "warn  the certificate of bob, or its CA certificate, expires on 2026-12-20"
     )]
     [InlineData(
         -1,
-        "next: renew the certificate of bob: has ended on 2026-11-20\n",
-        "FAIL  the certificate of bob, or its authority, has ended on 2026-11-20"
+        "next: renew the certificate of bob: expired on 2026-11-20\n",
+        "FAIL  the certificate of bob, or its CA certificate, expired on 2026-11-20"
     )]
     [InlineData(31, "", "")]
-    public void A_certificate_is_warned_of_thirty_days_before_it_ends(int days, string advice, string found)
+    public void A_certificate_warning_starts_thirty_days_before_expiry(int days, string advice, string found)
     {
         NodeVitals bob = Well with { CertificateExpires = Noon.AddDays(days) };
         Assert.Equal(bob, NodeVitals.TryRead(bob.Encode()));
@@ -122,7 +122,7 @@ public sealed class VitalsTests
         NodeVitals bob = Well with { AddressConflict = "A node of cluster c7 answers at the address of member n3." };
 
         Assert.EndsWith(
-            "next: another cluster has an address of this one; graft doctor says which, and what to do\n",
+            "next: another cluster is using one of this cluster's addresses; run graft doctor for details\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, bob), TableFormat.Plain),
             StringComparison.Ordinal
         );
@@ -136,7 +136,8 @@ public sealed class VitalsTests
         NodeVitals bob = NodeVitals.TryRead((Well with { OtherCluster = "Its data belong to cluster c1." }).Encode())!;
 
         Assert.EndsWith(
-            "next: bob was told to join another cluster, but its data belong to this one; graft doctor says what to do\n",
+            "next: bob is configured to join another cluster, but its data belongs to this cluster; "
+                + "run graft doctor for details\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, bob), TableFormat.Plain),
             StringComparison.Ordinal
         );
@@ -146,7 +147,8 @@ public sealed class VitalsTests
     [Fact]
     public void A_halted_member_is_reported_even_if_all_are_reachable() =>
         Assert.EndsWith(
-            "next: bob no longer applies writes, or has other data than the others; graft doctor says why\n",
+            "next: bob has stopped applying writes, or has diverged from the other nodes; "
+                + "run graft doctor for details\n",
             StatusText.ForPeople(
                 new ClusterId(42),
                 View,
@@ -157,9 +159,17 @@ public sealed class VitalsTests
         );
 
     [Theory]
-    [InlineData(1, true, "WARNING degraded: 2/2 voters up, 2 needed, 1 with trouble (graft doctor says which)")]
-    [InlineData(2, true, "CRITICAL halted: 2/2 voters up, 2 needed, 2 with trouble (graft doctor says which)")]
-    [InlineData(2, false, "WARNING degraded: 2/2 voters up, 2 needed, 2 with trouble (graft doctor says which)")]
+    [InlineData(
+        1,
+        true,
+        "WARNING degraded: 2/2 voters up, 2 needed, 1 reporting errors (run graft doctor for details)"
+    )]
+    [InlineData(2, true, "CRITICAL halted: 2/2 voters up, 2 needed, 2 reporting errors (run graft doctor for details)")]
+    [InlineData(
+        2,
+        false,
+        "WARNING degraded: 2/2 voters up, 2 needed, 2 reporting errors (run graft doctor for details)"
+    )]
     public void The_health_check_fails_for_reachable_but_halted_members(int troubled, bool isHalted, string expected)
     {
         NodeVitals ill = Well with { Trouble = "g1 applies nothing from entry 7 on", IsHalted = isHalted };
@@ -168,7 +178,7 @@ public sealed class VitalsTests
 
         Assert.Equal(expected, StatusText.Check(health));
         Assert.False(health.IsHealthy);
-        Assert.Contains("FAIL  bob no longer applies writes", Look(null, Well, ill), StringComparison.Ordinal);
+        Assert.Contains("FAIL  bob has stopped applying writes", Look(null, Well, ill), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -177,7 +187,8 @@ public sealed class VitalsTests
         NodeVitals waiting = Well with
         {
             Library =
-                "started with SQLite 4; goes on with SQLite 3, until all members were started with the same (2 of 3 were)",
+                "started with SQLite 4; goes on with SQLite 3, until all members were started with the "
+                + "same (2 of 3 were)",
         };
 
         Assert.Contains(
@@ -186,7 +197,7 @@ public sealed class VitalsTests
             StringComparison.Ordinal
         );
         Assert.EndsWith(
-            "next: bob waits for others to have the same SQLite; graft doctor says for whom\n",
+            "next: bob is waiting for other nodes to run the same SQLite version; run graft doctor for details\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, waiting), TableFormat.Plain),
             StringComparison.Ordinal
         );
@@ -198,7 +209,7 @@ public sealed class VitalsTests
         MemberHealth vitals = Vitals(new NodeVitals());
 
         Assert.EndsWith(
-            "no writes in the last minute\nno backup known\n",
+            "no writes in the last minute\nno backup recorded\n",
             StatusText.ForPeople(new ClusterId(42), View, vitals, TableFormat.Plain),
             StringComparison.Ordinal
         );
@@ -215,14 +226,14 @@ public sealed class VitalsTests
     [InlineData(
         1,
         true,
-        "single copy: the newest writes are in full on the leader alone; graft doctor says what that means\n",
-        "FAIL  single copy: ann alone has the newest writes in full"
+        "single copy: only the leader has a full copy of the latest writes; run graft doctor for details\n",
+        "FAIL  single copy: only ann has a full copy of the latest writes"
     )]
     [InlineData(
         2,
         false,
-        "too few copies: the newest writes are in full on 2 nodes only; graft doctor says what that means\n",
-        "FAIL  too few copies: 2 nodes have the newest writes in full"
+        "too few copies: only 2 nodes have a full copy of the latest writes; run graft doctor for details\n",
+        "FAIL  too few copies: only 2 nodes have a full copy of the latest writes"
     )]
     public void Status_and_doctor_report_under_replication(int copies, bool isSingle, string status, string finding)
     {
@@ -243,7 +254,7 @@ public sealed class VitalsTests
     public void Status_reports_a_nearly_full_disk()
     {
         Assert.EndsWith(
-            "next: free some space on the disk of bob: it refuses writes when that is full\n",
+            "next: free up disk space on bob; a node rejects writes when its disk is full\n",
             StatusText.ForPeople(
                 new ClusterId(42),
                 View,
@@ -260,8 +271,8 @@ public sealed class VitalsTests
         Assert.Equal(
             """
               ok    all nodes run graft 1.2.3
-              ok    disks have room: 198 GB, 212 GB free
-              ok    clocks are within 0 ms
+              ok    disk space is sufficient: 198 GB, 212 GB free
+              ok    clocks agree within 0 ms
               ok    last backup 3 h ago
 
             """,
@@ -270,7 +281,7 @@ public sealed class VitalsTests
     }
 
     [Fact]
-    public void A_doctor_says_what_to_do_about_disks_and_backups()
+    public void Doctor_gives_advice_on_disks_and_backups()
     {
         string said = Look(
             TimeSpan.FromDays(2),
@@ -290,25 +301,29 @@ public sealed class VitalsTests
         Assert.Equal(
             """
               ok    all nodes run graft 1.2.3
-              FAIL  ann has 500 MB of disk left
-                      a node that runs out of space refuses writes until there is some:
-                      free or add some now
-              warn  bob has 2 GB of disk left
-                      a snapshot and a restore each need as much again as the database
-                      has: free or add some
-              warn  bob has a slow disk: of 100 flushes one takes 400 ms or more
-                      writes wait for it, and leaders are lost:
+              FAIL  ann has only 500 MB of free disk space
+                      a node that runs out of disk space rejects writes. Free up or add
+                      disk space now
+              warn  bob has only 2 GB of free disk space
+                      a snapshot and a restore each need as much free space as the
+                      database uses. Free up or add disk space
+              warn  bob has a slow disk: fsync latency (p99) is 400 ms
+                      a slow disk delays writes and can cause leader elections:
                       run: graft help slow
-              ok    clocks are within 0 ms
+              ok    clocks agree within 0 ms
               warn  last backup 9 d ago
-                      make one. The last backup should be no older than 2 d; --backup-age
-                      sets another time
+                      make a backup. The last backup should be no older than 2 d; use
+                      --backup-age to change this limit
                       run: graft backup FILE
 
             """,
             said
         );
-        Assert.Contains("warn  no node knows of a backup", Look(TimeSpan.FromDays(2), Well), StringComparison.Ordinal);
+        Assert.Contains(
+            "warn  no node has a record of a backup",
+            Look(TimeSpan.FromDays(2), Well),
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain("backup", Look(null, Well), StringComparison.Ordinal);
     }
 

@@ -22,12 +22,12 @@ public sealed class BucketStoreTests : IDisposable
     [InlineData(403, "SignatureDoesNotMatch", ArchiveError.Refused, "Correct AWS_ACCESS_KEY_ID")]
     [InlineData(400, "ExpiredToken", ArchiveError.Refused, "have expired. Renew")]
     [InlineData(403, "RequestTimeTooSkewed", ArchiveError.Refused, "clock is wrong")]
-    [InlineData(403, "AccessDenied", ArchiveError.Refused, "need to list, read, write and delete")]
-    [InlineData(404, "NoSuchBucket", ArchiveError.Away, "has no bucket 'acme'. Create it")]
+    [InlineData(403, "AccessDenied", ArchiveError.Refused, "must have permission to list, read, write and delete")]
+    [InlineData(404, "NoSuchBucket", ArchiveError.Away, "has no bucket named 'acme'. Create the bucket")]
     [InlineData(400, "AuthorizationHeaderMalformed", ArchiveError.Refused, "region=")]
-    [InlineData(403, "QuotaExceeded", ArchiveError.Full, "Raise its quota")]
-    [InlineData(507, "XMinioStorageFull", ArchiveError.Full, "Raise its quota")]
-    [InlineData(400, "InvalidArgument", ArchiveError.Failed, "has refused a request")]
+    [InlineData(403, "QuotaExceeded", ArchiveError.Full, "Increase the quota")]
+    [InlineData(507, "XMinioStorageFull", ArchiveError.Full, "Increase the quota")]
+    [InlineData(400, "InvalidArgument", ArchiveError.Failed, "returned an error")]
     public async Task A_refusal_says_what_to_do(int status, string code, object error, string advice)
     {
         using BucketStore store = Open(ScriptedStorage.Failing((HttpStatusCode)status, code));
@@ -68,7 +68,7 @@ public sealed class BucketStoreTests : IDisposable
             store.ReadAsync("a", 0, 1, Sample.Token)
         );
 
-        Assert.Contains($"{ScriptedStorage.Endpoint} can't be reached", away.Message, StringComparison.Ordinal);
+        Assert.Contains($"{ScriptedStorage.Endpoint} is unreachable", away.Message, StringComparison.Ordinal);
         Assert.Contains("No route.", away.Message, StringComparison.Ordinal);
     }
 
@@ -88,7 +88,7 @@ public sealed class BucketStoreTests : IDisposable
         );
 
         Assert.Contains("Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", one.Message, StringComparison.Ordinal);
-        Assert.Contains($"Write two lines into {_file}", other.Message, StringComparison.Ordinal);
+        Assert.Contains($"{_file} must contain the lines", other.Message, StringComparison.Ordinal);
         Assert.Empty(storage.Requests);
     }
 

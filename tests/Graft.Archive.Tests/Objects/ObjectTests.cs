@@ -108,7 +108,7 @@ public sealed class ObjectTests : IDisposable
 
         ArchiveException refused = await FailAsync(name, ArchiveKeys.None, ArchiveError.Newer);
 
-        Assert.Contains("Update Graft", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Upgrade Graft", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

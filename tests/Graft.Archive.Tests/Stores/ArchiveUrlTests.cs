@@ -20,12 +20,12 @@ public sealed class ArchiveUrlTests
         Assert.Equal(new FolderUrl("/backups/graft"), ArchiveUrl.Parse("/backups/../backups/graft", out _));
 
     [Theory]
-    [InlineData("", "path of a folder")]
-    [InlineData("gs://acme", "path of a folder")]
-    [InlineData("s3://", "names no bucket")]
-    [InlineData("s3:///graft", "names no bucket")]
+    [InlineData("", "a directory path")]
+    [InlineData("gs://acme", "a directory path")]
+    [InlineData("s3://", "has no valid bucket name")]
+    [InlineData("s3:///graft", "has no valid bucket name")]
     [InlineData("s3://acme/a b", "letters, digits")]
-    [InlineData("s3://acme?regoin=x", "'regoin=x', which isn't known")]
+    [InlineData("s3://acme?regoin=x", "invalid option 'regoin=x'")]
     [InlineData("s3://acme?region=", "isn't known")]
     [InlineData("s3://acme?endpoint=127.0.0.1:9000", "https://HOST:PORT")]
     [InlineData("s3://acme?endpoint=http://user:secret@host", "https://HOST:PORT")]

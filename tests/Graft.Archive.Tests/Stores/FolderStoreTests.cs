@@ -51,7 +51,7 @@ public sealed class FolderStoreTests : IDisposable
             store.PutAsync("a", new byte[] { 1 }, Sample.Token)
         );
 
-        Assert.Contains($"There is no folder {missing}", away.Message, StringComparison.Ordinal);
+        Assert.Contains($"The archive directory {missing} does not exist", away.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(missing));
         await Sample.FailAsync(ArchiveError.Away, () => store.ListAsync("", "", Sample.Token));
     }
@@ -74,7 +74,7 @@ public sealed class FolderStoreTests : IDisposable
         there = mounted;
         await store.PutAsync("b", new byte[] { 1 }, Sample.Token);
 
-        Assert.Contains("Mount the disk", away.Message, StringComparison.Ordinal);
+        Assert.Contains("Check that the disk is mounted", away.Message, StringComparison.Ordinal);
         Assert.Empty(below.ListDirectories(""));
         Assert.Equal(2, (await store.ListAsync("", "", Sample.Token)).Objects.Count);
     }
@@ -178,7 +178,7 @@ public sealed class FolderStoreTests : IDisposable
 
     [Theory]
     [InlineData(DiskFault.NoSpace, ArchiveError.Full, "no space left")]
-    [InlineData(DiskFault.Fail, ArchiveError.Away, "Look at its disk")]
+    [InlineData(DiskFault.Fail, ArchiveError.Away, "Check the disk")]
     public async Task A_failure_says_what_to_do(DiskFault fault, object error, string advice)
     {
         var disk = new SimulatedDisk(new SeededRandom(1));

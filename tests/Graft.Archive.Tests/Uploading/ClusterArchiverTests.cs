@@ -272,7 +272,7 @@ public sealed class ClusterArchiverTests : IDisposable
             Assert.All(copy.Members, static member => Assert.Empty(member.Store.Changed));
             Assert.All(copy.Members, static member =>
                 Assert.Contains(
-                    "Another cluster with the same id",
+                    "Another cluster with the same ID",
                     member.Archiver.Health.Trouble,
                     StringComparison.Ordinal
                 )

@@ -80,7 +80,7 @@ public sealed class ArchiveTests
         Assert.Equal("ada", Buyers(then));
         Assert.Equal("ada,bob", Buyers(later));
         Assert.Contains("didn't exist yet", old.Error, StringComparison.Ordinal);
-        Assert.Contains("the archive ends before that time", beyond.Error, StringComparison.Ordinal);
+        Assert.Contains("the archive ends before the requested time", beyond.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class ArchiveTests
         TestTerminal listed = await new TestTerminal().ExpectAsync(8, "archive", server.Archive);
         await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--before", $"{next + 1}", "--to", file);
 
-        Assert.Contains($"the archive lacks entry {last + 1}, ", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains($"the archive is missing entry {last + 1}, ", refused.Talk, StringComparison.Ordinal);
         Assert.Contains($"--before {last + 1} --to FILE", refused.Talk, StringComparison.Ordinal);
         Assert.Contains($"--before {next + 1} --to FILE", refused.Talk, StringComparison.Ordinal);
         Assert.Contains("MISSING", listed.Out, StringComparison.Ordinal);
@@ -233,10 +233,10 @@ public sealed class ArchiveTests
     }
 
     [Theory]
-    [InlineData(2, "exclude each other", "--before", "5", "--at", "2h", "--to", "new.db")]
-    [InlineData(2, "expected a time such as", "--at", "noon", "--to", "new.db")]
-    [InlineData(2, "2999-01-01 00:00:00Z is still to come", "--at", "2999-01-01", "--to", "new.db")]
-    [InlineData(6, "there is no archive in", "--to", "new.db")]
+    [InlineData(2, "can't be used together", "--before", "5", "--at", "2h", "--to", "new.db")]
+    [InlineData(2, "expected a duration such as", "--at", "noon", "--to", "new.db")]
+    [InlineData(2, "2999-01-01 00:00:00Z is in the future", "--at", "2999-01-01", "--to", "new.db")]
+    [InlineData(6, "no archive found in", "--to", "new.db")]
     public async Task Invalid_restore_arguments_are_rejected(int code, string why, params string[] typed)
     {
         string folder = Directory.CreateTempSubdirectory("graft-cli-").FullName;

@@ -28,14 +28,14 @@ public sealed class ArchiveUndoTests
         TestTerminal again = await new TestTerminal().ExpectAsync(0, [.. undo, "--yes"]);
 
         Assert.Contains("DELETE FROM orders", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("3 removed rows come back", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("1 of them with a new number", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("needs confirmation", unasked.Talk, StringComparison.Ordinal);
+        Assert.Contains("3 deleted rows will be restored", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("1 with a new rowid", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("requires confirmation", unasked.Talk, StringComparison.Ordinal);
         Assert.Equal("2,eve 9,dan", before);
         Assert.Equal("1,ada 2,eve 3,cy 9,dan 200,bob", after);
         using var said = JsonDocument.Parse(done.Out);
         Assert.True(said.RootElement.GetProperty("index").GetUInt64() > mistake);
-        Assert.Contains("nothing to bring back", again.Out, StringComparison.Ordinal);
+        Assert.Contains("no rows to restore", again.Out, StringComparison.Ordinal);
     }
 
     /// <summary>SQLite assigns rowids from 1 again once the table is empty.</summary>
@@ -58,7 +58,7 @@ public sealed class ArchiveUndoTests
         await server.WriteAsync("UPDATE orders SET buyer = 'Bob' WHERE id = 2");
         await new TestTerminal().ExpectAsync(0, undo);
 
-        Assert.Contains("2 removed rows come back, 1 of them with a new number", done.Talk, StringComparison.Ordinal);
+        Assert.Contains("2 deleted rows will be restored, 1 with a new rowid", done.Talk, StringComparison.Ordinal);
         Assert.Equal(
             "1,ada 2,Bob",
             await server.ReadAsync("SELECT l.id, buyer FROM lines l JOIN orders o ON o.id = o ORDER BY l.id")
@@ -100,8 +100,8 @@ public sealed class ArchiveUndoTests
         Assert.Equal("A,later", await server.ReadAsync("SELECT * FROM c, seen"));
         Assert.Equal("t", await server.ReadAsync("SELECT name FROM sqlite_master WHERE type = 'trigger'"));
         Assert.Contains("id=1: restoring it would change a row of c", plans.ToString(), StringComparison.Ordinal);
-        Assert.Contains("p: left alone: id=2", output.ToString(), StringComparison.Ordinal);
-        Assert.Contains("1 row brought back", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("p: skipped: id=2", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("1 row restored", output.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -151,9 +151,9 @@ public sealed class ArchiveUndoTests
             server.Peer
         );
 
-        Assert.Contains("1 row added by the write, which stays", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("the removed rows under their new keys", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("1 removed row comes back", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("1 row inserted by the write will be kept", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("the deleted rows under their new keys", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("1 deleted row will be restored", tried.Out, StringComparison.Ordinal);
     }
 
     private sealed class PlanWatcher(Action onPlan) : StringWriter(System.Globalization.CultureInfo.InvariantCulture)

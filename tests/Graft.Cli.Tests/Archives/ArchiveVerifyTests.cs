@@ -23,7 +23,7 @@ public sealed class ArchiveVerifyTests
         TestTerminal scripted = await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive, "--json");
 
         Assert.Contains("1 table, 2 rows", shown.Out, StringComparison.Ordinal);
-        Assert.Contains("as 1 node had it after entry", shown.Out, StringComparison.Ordinal);
+        Assert.Contains("matches the digest from 1 node at entry", shown.Out, StringComparison.Ordinal);
         using var trial = JsonDocument.Parse(scripted.Out);
         Assert.Equal(server.Last.Value, trial.RootElement.GetProperty("entry").GetUInt64());
         Assert.InRange(trial.RootElement.GetProperty("comparedEntry").GetUInt64(), write, server.Last.Value);
@@ -72,8 +72,8 @@ public sealed class ArchiveVerifyTests
         var withLibrary = new TestTerminal { Variables = { ["GRAFT_SQLITE"] = OfTheSystem } };
         await withLibrary.ExpectAsync(0, "restore", server.Archive, "--to", file);
 
-        Assert.Contains("the nodes had another SQLite", refused.Talk, StringComparison.Ordinal);
-        Assert.Contains("computes with SQLite 3.", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("the nodes used a different SQLite library", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("uses SQLite 3.", refused.Talk, StringComparison.Ordinal);
         Assert.Contains($"--before {snapshot + 1} --to FILE", refused.Talk, StringComparison.Ordinal);
     }
 
@@ -84,6 +84,6 @@ public sealed class ArchiveVerifyTests
 
         string version = await server.ReadAsync("SELECT sqlite_version()");
 
-        Assert.NotNull(ReleasedSqlite.FindRelease($"The cluster computes with SQLite {version}, and so on"));
+        Assert.NotNull(ReleasedSqlite.FindRelease($"The cluster uses SQLite {version}, and so on"));
     }
 }

@@ -29,5 +29,6 @@ public sealed class MomentTextTests
     [InlineData("14")]
     [InlineData("03.05.2026 14:02")]
     [InlineData("2026-13-03")]
-    public void Ambiguous_or_invalid_times_are_rejected(string typed) => Assert.Null(RestorePointText.Parse(typed, Now));
+    public void Ambiguous_or_invalid_times_are_rejected(string typed) =>
+        Assert.Null(RestorePointText.Parse(typed, Now));
 }

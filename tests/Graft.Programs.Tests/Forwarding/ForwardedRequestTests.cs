@@ -163,7 +163,7 @@ public sealed class ForwardedRequestTests : IAsyncLifetime
 
         Assert.Equal("http", _seen["X-Forwarded-Proto"]);
         string line = Assert.Single(_log.Written);
-        Assert.EndsWith("If that's your proxy, add --trust-proxy 127.0.0.1.", line, StringComparison.Ordinal);
+        Assert.EndsWith("If this address is your proxy, add --trust-proxy 127.0.0.1.", line, StringComparison.Ordinal);
     }
 
     private IEnumerable<string> Seen() => _seen.Select(static header => $"{header.Key}: {header.Value}");

@@ -219,7 +219,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
         Assert.Equal(TimeSpan.FromSeconds(5), answer.Headers.RetryAfter?.Delta);
         Assert.Equal(
-            "The program isn't up: nobody has answered for 30 seconds.\n",
+            "The application is unavailable: timed out after 30 seconds waiting for a connection.\n",
             await answer.Content.ReadAsStringAsync(Cancellation)
         );
     }
@@ -245,7 +245,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
 
         Assert.Equal((HttpStatusCode.BadGateway, 1), (answer.StatusCode, program.Deaths));
         Assert.EndsWith(
-            "It may have had an effect.\n",
+            "The outcome is unknown.\n",
             await answer.Content.ReadAsStringAsync(Cancellation),
             StringComparison.Ordinal
         );
@@ -277,7 +277,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
                 AppProxy.OpenAsync(rule, mode, TrustedProxies.None, _place.Place, logger: null, Cancellation)
             );
 
-            Assert.StartsWith($"Can't listen for {rule}: ", refused.Message, StringComparison.Ordinal);
+            Assert.StartsWith($"Can't listen on {rule}: ", refused.Message, StringComparison.Ordinal);
         }
     }
 

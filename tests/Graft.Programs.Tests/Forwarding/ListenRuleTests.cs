@@ -21,10 +21,10 @@ public sealed class ListenRuleTests
     }
 
     [Theory]
-    [InlineData("", "[HOST]:PORT=PORT")]
-    [InlineData("8000", "[HOST]:PORT=PORT")]
-    [InlineData("8000=8001", "[HOST]:PORT=PORT")]
-    [InlineData(":8000", "[HOST]:PORT=PORT")]
+    [InlineData("", "[HOST]:PUBLIC_PORT=APP_PORT")]
+    [InlineData("8000", "[HOST]:PUBLIC_PORT=APP_PORT")]
+    [InlineData("8000=8001", "[HOST]:PUBLIC_PORT=APP_PORT")]
+    [InlineData(":8000", "[HOST]:PUBLIC_PORT=APP_PORT")]
     [InlineData(":8000=", "a number from 1 to 65535")]
     [InlineData(":=8001", "a number from 1 to 65535")]
     [InlineData(":8000=0", "a number from 1 to 65535")]

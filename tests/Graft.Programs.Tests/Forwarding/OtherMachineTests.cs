@@ -166,7 +166,11 @@ public sealed class OtherMachineTests : IAsyncLifetime
 
         string refusal = await RefuseAsync(server, other.Port, Credential.OfSecret(_secret));
 
-        Assert.Contains("404 port has to be one that --listen names", refusal, StringComparison.Ordinal);
+        Assert.Contains(
+            "404 port must be an application port that is also configured with --listen",
+            refusal,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

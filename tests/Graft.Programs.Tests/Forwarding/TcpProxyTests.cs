@@ -35,7 +35,7 @@ public sealed class TcpProxyTests : IDisposable
         Assert.Equal("all that I have to say", heard);
         string line = Assert.Single(_log.Written);
         Assert.StartsWith(
-            $"Warning The program behind 127.0.0.1:0={ProgramPort} can't see who calls",
+            $"Warning The application can't see client addresses for 127.0.0.1:0={ProgramPort}",
             line,
             StringComparison.Ordinal
         );

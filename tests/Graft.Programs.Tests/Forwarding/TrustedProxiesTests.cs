@@ -35,17 +35,17 @@ public sealed class TrustedProxiesTests
     }
 
     [Theory]
-    [InlineData("", "IP address was expected, such as 10.0.0.9, or its network, such as 10.0.0.0/24")]
-    [InlineData("nginx", "IP address was expected")]
-    [InlineData("10.1", "IP address was expected")]
-    [InlineData("010.0.0.1", "IP address was expected")]
-    [InlineData("10.0.0.9:80", "IP address was expected")]
-    [InlineData("[::1]", "IP address was expected")]
+    [InlineData("", "Expected the proxy's IP address, such as 10.0.0.9, or a network, such as 10.0.0.0/24")]
+    [InlineData("nginx", "Expected the proxy's IP address")]
+    [InlineData("10.1", "Expected the proxy's IP address")]
+    [InlineData("010.0.0.1", "Expected the proxy's IP address")]
+    [InlineData("10.0.0.9:80", "Expected the proxy's IP address")]
+    [InlineData("[::1]", "Expected the proxy's IP address")]
     [InlineData("10.0.0.0/33", "a number from 0 to 32")]
     [InlineData("10.0.0.0/", "a number from 0 to 32")]
     [InlineData("10.0.0.0/255.0.0.0", "a number from 0 to 32")]
     [InlineData("fd00::/129", "a number from 0 to 128")]
-    [InlineData("10.0.0.9/8", "Write 10.0.0.9 for the address, or 10.0.0.0/8 for the network")]
+    [InlineData("10.0.0.9/8", "Use 10.0.0.9 for a single address, or 10.0.0.0/8 for the network")]
     public void An_invalid_address_is_rejected_with_the_input_and_a_hint(string text, string expected)
     {
         FormatException refused = Assert.Throws<FormatException>(() => TrustedProxies.Parse([text]));

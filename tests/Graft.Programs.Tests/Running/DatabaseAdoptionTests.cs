@@ -18,10 +18,10 @@ public sealed class DatabaseAdoptionTests
         Assert.Equal(expected, DatabaseAdoption.ChooseLater("new.db", Read(machines), lastRun: 3)?.Address);
 
     [Theory]
-    [InlineData("m3, which may have the new database new.db and hasn't answered", "-new.db", "-new.db", "?")]
-    [InlineData("m3, which may have the new database new.db and hasn't answered", "+new.db", "-new.db", "?")]
+    [InlineData("m3, which may have the new database new.db and has not responded", "-new.db", "-new.db", "?")]
+    [InlineData("m3, which may have the new database new.db and has not responded", "+new.db", "-new.db", "?")]
     [InlineData("Restart graft run on that machine with --database", "+new.db", "-new.db", "+a.db")]
-    [InlineData("Upgrade Graft there", "-new.db", "", "+new.db")]
+    [InlineData("Upgrade Graft and restart", "-new.db", "", "+new.db")]
     public void The_program_waits_for_a_machine_that_may_have_the_added_database(string why, params string[] machines)
     {
         IOException waits = Assert.Throws<IOException>(() =>

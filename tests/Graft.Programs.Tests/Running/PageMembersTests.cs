@@ -14,7 +14,7 @@ public sealed class PageMembersTests
     [Fact]
     public void A_voter_that_lacks_the_database_is_reported() =>
         Assert.StartsWith(
-            "1 of 3 machines lacks the program's database, or part of it.",
+            "1 of 3 machines lacks a complete copy of the application's database.",
             PageMembers.DescribeMissing(Cluster, Membership.Of(1, 2)),
             StringComparison.Ordinal
         );

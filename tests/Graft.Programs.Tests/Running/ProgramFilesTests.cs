@@ -117,7 +117,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
 
         ProgramFiles files = Open();
         files.FindChanged(TestContext.Current.CancellationToken);
-        Assert.Contains("was changed without Graft", files.DescribeUnreplicated().Notes, StringComparison.Ordinal);
+        Assert.Contains("was modified outside of Graft", files.DescribeUnreplicated().Notes, StringComparison.Ordinal);
         Make(files);
 
         Assert.Equal(replicated, ReadBytes(FilePath));
@@ -183,7 +183,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64,
-            "graft run needs Linux on x64."
+            "graft run requires Linux on x64."
         );
         await CommitAsync();
         Make(Open());

@@ -112,7 +112,7 @@ public sealed class BootstrapCoordinatorTests
                     await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
                     Assert.False(waits.IsCompleted);
                     Assert.Contains(
-                        "b:1 belongs to cluster c5, which nobody leads now.",
+                        "b:1 belongs to cluster c5, which currently has no leader.",
                         said[^1],
                         StringComparison.Ordinal
                     );
@@ -232,7 +232,7 @@ public sealed class BootstrapCoordinatorTests
                 );
                 await Task.Delay(TimeSpan.FromMinutes(1), world.Time, TestContext.Current.CancellationToken);
                 Assert.False(waits.IsCompleted);
-                Assert.True(relayed > 0, "The node has never dialed the stranger.");
+                Assert.True(relayed > 0, "The node never connected to the non-member.");
 
                 real.Peer(new NodeId(3), Three[0]);
 
@@ -281,7 +281,11 @@ public sealed class BootstrapCoordinatorTests
                 caller.Peer(new NodeId(3), Three[0]);
                 await Task.Delay(TimeSpan.FromMinutes(10), world.Time, TestContext.Current.CancellationToken);
                 Assert.False(waits.IsCompleted);
-                Assert.Contains("c:1 of cluster c6 looks for a node here.", said[^1], StringComparison.Ordinal);
+                Assert.Contains(
+                    "c:1 of cluster c6 expects a node at this address.",
+                    said[^1],
+                    StringComparison.Ordinal
+                );
 
                 // The second node has no data either, so no configured node knows of another cluster.
                 Task<NodeAddress?> second = Room(network, world, Three[1], Three[..2], isToFound: false)
@@ -299,7 +303,8 @@ public sealed class BootstrapCoordinatorTests
             using var stop = new CancellationTokenSource();
             Task<NodeAddress?> waits = Room(network, world, Three[0], [], isToFound: false).WaitAsync(stop.Token);
 
-            // Earlier releases probe for a cluster this way, and would mistake a successful handshake for having found one.
+            // Earlier releases probe for a cluster this way, and would mistake a successful handshake for having found
+            // one.
             HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
                 await CallConnection.OpenAsync(
                     new CallConnectionOptions(),

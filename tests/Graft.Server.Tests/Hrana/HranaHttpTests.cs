@@ -99,7 +99,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
         Assert.Null(second["baton"]);
         Assert.Null(first["base_url"]);
         Assert.StartsWith(
-            """410 {"message":"the stream is gone""",
+            """410 {"message":"the stream has expired""",
             await Client.PostAsync("/v2/pipeline", $$"""{"baton":"{{baton}}","requests":[]}"""),
             StringComparison.Ordinal
         );
@@ -158,19 +158,19 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [InlineData("""{"requests":[{"type":"execute","stmt":{"sql":"SELECT 1"}}]}""")]
     public async Task A_cursor_without_a_batch_is_refused(string body) =>
         Assert.Equal(
-            """400 {"message":"this isn't Hrana's JSON: a cursor has no batch","code":"PROTOCOL_ERROR","""
-                + "\"error\":\"this isn't Hrana's JSON: a cursor has no batch\"}",
+            """400 {"message":"invalid Hrana JSON: a cursor request must contain a batch","code":"PROTOCOL_ERROR","""
+                + "\"error\":\"invalid Hrana JSON: a cursor request must contain a batch\"}",
             await Client.PostAsync("/v3/cursor", body)
         );
 
     [Theory]
-    [InlineData("{", "this isn't Hrana's JSON")]
-    [InlineData("[]", "an object was expected")]
-    [InlineData("""{"requests":[{"type":"dance"}]}""", "there is no request of type 'dance'")]
+    [InlineData("{", "invalid Hrana JSON")]
+    [InlineData("[]", "expected an object")]
+    [InlineData("""{"requests":[{"type":"dance"}]}""", "unknown request type 'dance'")]
     [InlineData("""{"requests":[{"type":"execute","stmt":{"args":[{"type":"integer","value":"12x"}]}}]}""", "number")]
     [InlineData(
         """{"requests":[{"type":"execute","stmt":{"args":[{"type":"integer","value":"9223372036854775808"}]}}]}""",
-        "a number is out of its range"
+        "a number is invalid or out of range"
     )]
     [InlineData("""{"baton":"0.x","requests":[]}""", "the stream is")]
     public async Task A_malformed_request_returns_a_JSON_error(string body, string why)
@@ -280,7 +280,11 @@ public sealed class HranaHttpTests : IAsyncLifetime
             await Client.PostAsync("/v1/execute", """{"stmt":{"sql":"SELECT x"}}"""),
             StringComparison.Ordinal
         );
-        Assert.Contains("the body has no batch", await Client.PostAsync("/v1/batch", Select), StringComparison.Ordinal);
+        Assert.Contains(
+            "the request body must contain the field 'batch'",
+            await Client.PostAsync("/v1/batch", Select),
+            StringComparison.Ordinal
+        );
     }
 
     private async Task<JsonNode> PostAsync(string body)

@@ -123,8 +123,8 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Theory]
-    [InlineData("""{"type":"request","request":{"type":"open_stream"}}""", "the first message has to be hello")]
-    [InlineData("hello", "this isn't Hrana's JSON")]
+    [InlineData("""{"type":"request","request":{"type":"open_stream"}}""", "the first message must be hello")]
+    [InlineData("hello", "invalid Hrana JSON")]
     public async Task A_protocol_violation_closes_the_socket_with_a_reason(string message, string why)
     {
         await using SqliteServer server = await SqliteServer.StartAsync();

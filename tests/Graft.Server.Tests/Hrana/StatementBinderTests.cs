@@ -20,13 +20,23 @@ public sealed class StatementBinderTests
     ) => Assert.Equal(bound, Bind(sql, positional, named));
 
     [Theory]
-    [InlineData("SELECT ?", "", "", "parameter 1 has no argument")]
-    [InlineData("SELECT :a", "", "", "parameter :a has no argument")]
-    [InlineData("SELECT ?", "1 2", "", "there are 2 arguments, and the statement has 1 parameters")]
-    [InlineData("SELECT :a", "", "a=1 b=2", "the statement has no parameter called b")]
-    [InlineData("SELECT :a, @a", "", ":a=1 @a=2", "two parameters are called a, and have different values")]
-    [InlineData("SELECT 1; SELECT 2", "", "", "the text has several statements; send each by itself, or a sequence")]
-    [InlineData("-- SELECT 1", "", "", "the text has no statement")]
+    [InlineData("SELECT ?", "", "", "missing argument for parameter 1")]
+    [InlineData("SELECT :a", "", "", "missing argument for parameter :a")]
+    [InlineData("SELECT ?", "1 2", "", "too many arguments: got 2, but the statement has 1 parameters")]
+    [InlineData("SELECT :a", "", "a=1 b=2", "the statement has no parameter named b")]
+    [InlineData(
+        "SELECT :a, @a",
+        "",
+        ":a=1 @a=2",
+        "parameters that differ only in their prefix (:, @ or $) must have the same value, but those named a don't"
+    )]
+    [InlineData(
+        "SELECT 1; SELECT 2",
+        "",
+        "",
+        "the SQL text contains more than one statement; send the statements separately, or use a sequence request"
+    )]
+    [InlineData("-- SELECT 1", "", "", "the SQL text contains no statement")]
     public void Invalid_bindings_are_rejected(string sql, string positional, string named, string why) =>
         Assert.Equal(why, Assert.Throws<HranaException>(() => Bind(sql, positional, named)).Message);
 

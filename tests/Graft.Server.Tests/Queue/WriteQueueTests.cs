@@ -28,7 +28,8 @@ public sealed class WriteQueueTests : IAsyncLifetime
     [Fact]
     public async Task A_waiting_client_receives_the_results() =>
         Assert.Matches(
-            """^200 \{"results":\[\{"last_insert_id":1,"rows_affected":1\},\{"error":"near \\"oops\\": syntax error"\}\],"sequence_number":\d+\}$""",
+            """^200 \{"results":\[\{"last_insert_id":1,"rows_affected":1\},\{"error":"near \\"oops\\": """
+                + """syntax error"\}\],"sequence_number":\d+\}$""",
             await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a","oops"]""")
         );
 
@@ -70,7 +71,7 @@ public sealed class WriteQueueTests : IAsyncLifetime
         _server.Database.Next = new InvalidOperationException("odd");
 
         Assert.Contains(
-            "whether this was written isn't known: odd",
+            "the outcome of the write is unknown: odd",
             await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]"""),
             StringComparison.Ordinal
         );
@@ -197,7 +198,7 @@ public sealed class WriteQueueTests : IAsyncLifetime
         string row = $"\"INSERT {new string('x', 1000)}\"";
 
         Assert.Matches(
-            "^413 The request has \\d+ bytes, and the cluster takes up to 122880 at once",
+            "^413 The request is \\d+ bytes, but the cluster's limit is 122880\\.",
             await _server.Client.PostAsync(
                 "/db/execute?queue",
                 $"[{string.Join(',', Enumerable.Repeat(row[..^1], 130).Select(static (text, i) => $"{text}{i}\""))}]"
@@ -227,7 +228,7 @@ public sealed class WriteQueueTests : IAsyncLifetime
 
         Assert.Equal((408, "unknown"), ((int)answer.StatusCode, HttpCaller.Header(answer, "X-Graft-Outcome")));
         Assert.Matches(
-            "^queue wait timeout: the write has the number [0-9]+ in the queue of this node, and may still take effect",
+            "^queue wait timeout: the write has sequence number [0-9]+ in this node's queue and may still be applied",
             await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
         );
 
@@ -256,7 +257,7 @@ public sealed class WriteQueueTests : IAsyncLifetime
             headers: ("Idempotency-Key", "7/1")
         );
 
-        Assert.StartsWith("400 Idempotency-Key goes with no queue", answer, StringComparison.Ordinal);
+        Assert.StartsWith("400 Idempotency-Key can't be combined with queue", answer, StringComparison.Ordinal);
     }
 
     [Fact]

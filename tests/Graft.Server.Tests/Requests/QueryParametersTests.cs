@@ -40,8 +40,8 @@ public sealed class QueryParametersTests
     [InlineData("q=%zz", "invalid URL escape \"%zz\"")]
     [InlineData("q=%a", "invalid URL escape \"%a\"")]
     [InlineData("a;b", "invalid semicolon separator in query")]
-    [InlineData("typing=exact", "typing is rqlite or lossless")]
-    [InlineData("format=xml", "format is json or ndjson")]
+    [InlineData("typing=exact", "typing must be rqlite or lossless")]
+    [InlineData("format=xml", "format must be json or ndjson")]
     public void Invalid_parameters_are_rejected_with_a_reason(string query, string error)
     {
         RequestRefusedException refused = Assert.Throws<RequestRefusedException>(() => QueryParameters.Parse(query));

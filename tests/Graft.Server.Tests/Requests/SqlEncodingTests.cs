@@ -58,19 +58,19 @@ public sealed class SqlEncodingTests : IDisposable
         Assert.Equal(Sql, SqlEncoding.Read(body, null, isLoaded: true));
         Assert.Equal(Sql, await ReadFileAsync(file, null));
         Assert.StartsWith(
-            "the text isn't UTF-8: line 2 has the byte 0xF6. Say what it is",
+            "the SQL text is not valid UTF-8: line 2 contains the byte 0xF6. Specify the encoding",
             Assert.Throws<RequestRefusedException>(() => SqlEncoding.Read(body, null)).Message,
             StringComparison.Ordinal
         );
     }
 
     [Theory]
-    [InlineData(null, "line 2 isn't UTF-8, and its letters depend on the code page: ")]
+    [InlineData(null, "line 2 is not valid UTF-8, and the encoding is ambiguous: ")]
     [InlineData(
         "text/plain; charset=nonsense",
-        "Content-Type: there is no encoding 'nonsense'; some that there are: utf-8"
+        "Content-Type: unknown encoding 'nonsense'; supported encodings include utf-8"
     )]
-    [InlineData("text/plain; charset=us-ascii", "the text isn't us-ascii: ")]
+    [InlineData("text/plain; charset=us-ascii", "the SQL text is not valid us-ascii: ")]
     public async Task Undecodable_text_is_rejected_with_a_workaround(string? contentType, string why)
     {
         byte[] body = Encoding.GetEncoding(1251).GetBytes("SELECT 1;\nSELECT 'Москва';\n");

@@ -13,18 +13,20 @@ public sealed class SqlTextCheckTests
         {
             {
                 Bytes(Encoding.Latin1, "\n"),
-                "the text isn't UTF-8: line 2 has the byte 0xF6. Say what it is, for example Content-Type: text/plain; charset=windows-1252, or convert it: iconv -f WINDOWS-1252 "
+                "the SQL text is not valid UTF-8: line 2 contains the byte 0xF6. Specify the encoding, for example "
+                    + "Content-Type: text/plain; charset=windows-1252, or convert the file: iconv -f WINDOWS-1252 "
             },
             {
                 $"{new string('\n', 70_000)}{Bytes(Encoding.Latin1, "\n")}",
-                "the text isn't UTF-8: line 70002 has the byte 0xF6. "
+                "the SQL text is not valid UTF-8: line 70002 contains the byte 0xF6. "
             },
-            { "SELECT '\u00C3", "the text isn't UTF-8: line 1 has the byte 0xC3. " },
+            { "SELECT '\u00C3", "the SQL text is not valid UTF-8: line 1 contains the byte 0xC3. " },
             {
                 "SELECT 1;\nSELECT '\0';",
-                "line 2 of the SQL has a zero byte, behind which SQLite reads nothing. Remove it"
+                "line 2 of the SQL contains a zero byte (NUL), and SQLite would ignore everything after it. "
+                    + "Remove the byte"
             },
-            { $"SELECT 1;\n\n{new string('\0', 70_000)}SELECT 2", "line 3 of the SQL has a zero byte" },
+            { $"SELECT 1;\n\n{new string('\0', 70_000)}SELECT 2", "line 3 of the SQL contains a zero byte" },
         };
 
     [Theory]
@@ -84,7 +86,7 @@ public sealed class SqlTextCheckTests
         if (sql is null)
         {
             Assert.Contains(
-                "has a zero byte",
+                "contains a zero byte",
                 Assert.Throws<RequestRefusedException>(() => StatementParser.Parse(body)).Message,
                 StringComparison.Ordinal
             );

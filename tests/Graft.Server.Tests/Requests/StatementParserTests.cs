@@ -43,7 +43,7 @@ public sealed class StatementParserTests
     [InlineData("1,\"a\":2")]
     public void An_invalid_expected_row_count_is_rejected(string rows) =>
         Assert.Contains(
-            "$expected_rows takes a number",
+            "$expected_rows must be a non-negative integer",
             Assert.Throws<RequestRefusedException>(() => Parse($$"""[["…",{"$expected_rows":{{rows}}}]]""")).Message,
             StringComparison.Ordinal
         );
@@ -114,11 +114,11 @@ public sealed class StatementParserTests
     [InlineData("[[\"…\",[[1]]]]", "unsupported type")]
     [InlineData("[[\"…\",{\"a\":{\"b\":1}}]]", "unsupported type")]
     [InlineData("[[\"…\",{\"a\":{}}]]", "unsupported type")]
-    [InlineData("[[\"…\",{\"$integer\":7}]]", "$integer takes an integer of 64 bits as a string")]
-    [InlineData("[[\"…\",{\"$integer\":\"7.5\"}]]", "$integer takes an integer of 64 bits as a string")]
-    [InlineData("[[\"…\",{\"$blob\":\"?\"}]]", "$blob takes base64 as a string")]
-    [InlineData("[[\"…\",{\"$blob\":\"\",\"b\":1}]]", "$blob stands alone in its object")]
-    [InlineData("[\"\\ud800\"]", "invalid JSON body: a text isn't UTF-8")]
+    [InlineData("[[\"…\",{\"$integer\":7}]]", "$integer must be a string that contains a 64-bit integer")]
+    [InlineData("[[\"…\",{\"$integer\":\"7.5\"}]]", "$integer must be a string that contains a 64-bit integer")]
+    [InlineData("[[\"…\",{\"$blob\":\"?\"}]]", "$blob must be a base64 string")]
+    [InlineData("[[\"…\",{\"$blob\":\"\",\"b\":1}]]", "$blob must be the only member of its object")]
+    [InlineData("[\"\\ud800\"]", "invalid JSON body: a string is not valid UTF-8")]
     public void Values_that_cannot_be_converted_exactly_are_rejected(string json, string error) =>
         Assert.StartsWith(error, Refusal(json), StringComparison.Ordinal);
 
@@ -128,7 +128,7 @@ public sealed class StatementParserTests
     [InlineData("123456789012345678901234567890")]
     public void An_integer_beyond_64_bits_isnt_rounded_but_refused(string number) =>
         Assert.StartsWith(
-            $"invalid number {number}: it doesn't fit 64 bits",
+            $"invalid number {number}: out of range for a 64-bit integer",
             Refusal($"[[\"…\",{number}]]"),
             StringComparison.Ordinal
         );

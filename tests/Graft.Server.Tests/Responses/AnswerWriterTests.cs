@@ -49,7 +49,8 @@ public sealed class AnswerWriterTests
     [Fact]
     public void An_expression_has_the_type_of_its_first_value() =>
         Assert.Equal(
-            """{"results":[{"columns":["a","b","c","d","e"],"types":["integer","real","text","blob",""],"values":[[1,1.5,"x","AA==",null]]}]}""",
+            """{"results":[{"columns":["a","b","c","d","e"],"types":"""
+                + """["integer","real","text","blob",""],"values":[[1,1.5,"x","AA==",null]]}]}""",
             Query(
                 "",
                 Rows(
@@ -83,7 +84,8 @@ public sealed class AnswerWriterTests
     [Fact]
     public void Qualified_columns_name_their_table() =>
         Assert.Equal(
-            """{"results":[{"columns":["t.id","u.id","1"],"types":["integer","integer","integer"],"values":[[1,2,1]]}]}""",
+            """{"results":[{"columns":["t.id","u.id","1"],"types":["integer","integer","integer"],"values":"""
+                + """[[1,2,1]]}]}""",
             Query(
                 "qualify_columns",
                 Rows([("id", "INTEGER", "t"), ("id", "INTEGER", "u"), ("1", "", "")], One, Two, One)
@@ -226,7 +228,9 @@ public sealed class AnswerWriterTests
             Write("", answer, texts)
         );
         Assert.Equal(
-            """{"results":[{"last_insert_id":1,"rows_affected":1},{"last_insert_id":2,"rows_affected":1},{"last_insert_id":3,"rows_affected":1},{"error":"oops"},{"last_insert_id":4,"rows_affected":1}]}""",
+            """{"results":[{"last_insert_id":1,"rows_affected":1},{"last_insert_id":2,"rows_affected":1},"""
+                + """{"last_insert_id":3,"rows_affected":1},{"error":"oops"},{"last_insert_id":4,"rows_affected":"""
+                + """1}]}""",
             Write("all_results", answer, texts)
         );
     }
@@ -244,7 +248,8 @@ public sealed class AnswerWriterTests
         );
 
         Assert.Equal(
-            """{"results":[{"last_insert_id":1,"rows_affected":1,"time":0.0015}],"time":0.0015,"sequence_number":3,"raft_index":17}""",
+            """{"results":[{"last_insert_id":1,"rows_affected":1,"time":0.0015}],"time":"""
+                + """0.0015,"sequence_number":3,"raft_index":17}""",
             Encoding.UTF8.GetString(output.WrittenSpan)
         );
     }

@@ -55,7 +55,7 @@ public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<Secu
         Assert.Contains("\"note\":\"a test\"", tokens, StringComparison.Ordinal);
         Assert.DoesNotContain(secret.Split('_')[^1], tokens, StringComparison.Ordinal);
         Assert.Equal(
-            "401 there is no such login, or it has another password",
+            "401 invalid username, password or token",
             await cluster.First.Client.AskAsync(
                 HttpMethod.Get,
                 "/db/query?q=SELECT+1",
@@ -63,7 +63,7 @@ public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<Secu
             )
         );
         Assert.StartsWith(
-            "401 this takes a login",
+            "401 authentication required",
             await cluster.First.Client.AskAsync(HttpMethod.Get, "/db/query?q=SELECT+1"),
             StringComparison.Ordinal
         );
@@ -90,34 +90,46 @@ public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<Secu
             StringComparison.Ordinal
         );
         Assert.Equal(
-            $"404 there is no token {made["id"]}",
+            $"404 token '{made["id"]}' not found",
             await AskAsync(HttpMethod.Delete, $"/api/v1/tokens?id={made["id"]}")
         );
     }
 
     [Theory]
-    [InlineData("/api/v1/users", "[]", "400 the body is no object of JSON")]
-    [InlineData("/api/v1/users", """{"name":"a:b"}""", "400 a name has 1 to 128 bytes, no colon and no line break")]
-    [InlineData("/api/v1/users", """{"name":"half\ud800"}""", "400 the body is no object of JSON")]
-    [InlineData("/api/v1/users", """{"name":"a","permissions":["read:\ud800"]}""", "400 the body is no object of JSON")]
-    [InlineData("/api/v1/tokens", """{"\ud800":"root"}""", "400 the body is no object of JSON")]
-    [InlineData("/leader", """{"id":"\ud800"}""", "400 the body is {\"id\":\"<a node's id or address>\"}")]
-    [InlineData("/api/v1/users", """{"name":"a","password":"short"}""", "400 a password has at least 8 characters")]
+    [InlineData("/api/v1/users", "[]", "400 the request body must be a JSON object")]
+    [InlineData(
+        "/api/v1/users",
+        """{"name":"a:b"}""",
+        "400 name must be 1 to 128 bytes long and must not contain colons or control characters"
+    )]
+    [InlineData("/api/v1/users", """{"name":"half\ud800"}""", "400 the request body must be a JSON object")]
+    [InlineData(
+        "/api/v1/users",
+        """{"name":"a","permissions":["read:\ud800"]}""",
+        "400 the request body must be a JSON object"
+    )]
+    [InlineData("/api/v1/tokens", """{"\ud800":"root"}""", "400 the request body must be a JSON object")]
+    [InlineData("/leader", """{"id":"\ud800"}""", "400 the request body must be {\"id\":\"<node ID or address>\"}")]
+    [InlineData(
+        "/api/v1/users",
+        """{"name":"a","password":"short"}""",
+        "400 the password must be at least 8 characters long"
+    )]
     [InlineData(
         "/api/v1/users",
         """{"name":"a","permissions":["fly"]}""",
-        "400 there is no permission fly; there are admin, read, write, read:TABLE, write:TABLE"
+        "400 unknown permission 'fly'; expected admin, read, write, read:TABLE or write:TABLE"
     )]
     [InlineData(
         "/api/v1/users",
         """{"name":"a","permission":["read"]}""",
-        "400 permission isn't known so; there are name, password and permissions, which is an array"
+        "400 unknown or invalid field 'permission'; expected name, password or permissions (an array)"
     )]
-    [InlineData("/api/v1/tokens", """{"user":"nobody"}""", "404 there is no user nobody")]
+    [InlineData("/api/v1/tokens", """{"user":"nobody"}""", "404 user 'nobody' not found")]
     [InlineData(
         "/api/v1/tokens",
         """{"user":"root","lifetime":"-1h"}""",
-        "400 lifetime is a duration such as 720h, or never"
+        "400 lifetime must be a positive duration of less than 100 years, such as 720h, or 'never'"
     )]
     public async Task Invalid_requests_are_rejected_with_an_explanation(string path, string body, string expected)
     {

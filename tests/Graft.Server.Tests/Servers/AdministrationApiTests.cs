@@ -118,7 +118,7 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     [InlineData(" \n", "application/x-www-form-urlencoded")]
     public async Task A_request_that_names_no_successor_leaves_the_choice_to_the_cluster(string body, string type) =>
         Assert.StartsWith(
-            "500 stepdown: Nobody else can lead",
+            "500 stepdown: No other voter can lead",
             await _server.Client.AskAsync(HttpMethod.Post, "/leader", body, type),
             StringComparison.Ordinal
         );
@@ -207,7 +207,8 @@ public sealed class AdministrationApiTests : IAsyncLifetime
             StringComparison.Ordinal
         );
         Assert.Matches(
-            "# TYPE graft_write_duration_seconds histogram\ngraft_write_duration_seconds_bucket\\{[^}]*le=\"0.0001\"\\} \\d+\n",
+            "# TYPE graft_write_duration_seconds histogram\n"
+                + "graft_write_duration_seconds_bucket\\{[^}]*le=\"0.0001\"\\} \\d+\n",
             page
         );
         Assert.DoesNotContain(other.Server.Node.Id.ToString(), page, StringComparison.Ordinal);

@@ -24,7 +24,7 @@ public sealed class ClusterAlarmTests
         JsonNode down = alone["alarms"]!
             .AsArray()
             .Single(alarm => (string?)alarm!["id"] == $"down {lost.Server.Node.Id}")!;
-        Assert.StartsWith("start it again", (string?)down["why"], StringComparison.Ordinal);
+        Assert.StartsWith("restart the node", (string?)down["why"], StringComparison.Ordinal);
         Assert.DoesNotContain("remove", (string?)down["command"], StringComparison.Ordinal);
         JsonNode first = alone["alarms"]![0]!;
         Assert.Equal("error", (string?)first["level"]);

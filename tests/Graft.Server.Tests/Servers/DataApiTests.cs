@@ -154,7 +154,7 @@ public sealed class DataApiTests : IAsyncLifetime
     [InlineData("/db/query", """200 {"results":[]}""")]
     [InlineData("/db/query?q=", "400 query parameter not set")]
     [InlineData("/db/query?q=SELECT+x&timeout=soon", "400 timeout is not a valid duration")]
-    [InlineData("/db/query?q=SELECT+x&max_rows=0", "400 max_rows is from 1 to 2147483647")]
+    [InlineData("/db/query?q=SELECT+x&max_rows=0", "400 max_rows must be between 1 and 2147483647")]
     [InlineData(
         "/db/query?q=INSERT+x",
         """200 {"results":[{"error":"attempt to change database via query operation"}]}"""
@@ -281,7 +281,8 @@ public sealed class DataApiTests : IAsyncLifetime
         string answer = await _server.Client.PostAsync("/db/request", """["INSERT a","SELECT b"]""");
 
         Assert.Equal(
-            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"columns":["b"],"types":["integer"],"values":[[1]]}]}""",
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"columns":["b"],"types":"""
+                + """["integer"],"values":[[1]]}]}""",
             answer
         );
         Assert.Equal(["INSERT a\nSELECT b"], _server.Machine.Applied);
@@ -296,7 +297,8 @@ public sealed class DataApiTests : IAsyncLifetime
         );
 
         Assert.Equal(
-            """200 {"results":[{"types":{"a":"integer"},"rows":[{"a":1}]},{"error":"near \" -- b\n select c\": syntax error"}]}""",
+            """200 {"results":[{"types":{"a":"integer"},"rows":[{"a":1}]},{"error":"near \" -- b\n select """
+                + """c\": syntax error"}]}""",
             answer
         );
         Assert.Empty(_server.Machine.Applied);
@@ -324,7 +326,8 @@ public sealed class DataApiTests : IAsyncLifetime
 
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType?.MediaType);
         Assert.Matches(
-            "^\\{\"item\":0,\"columns\":\\[\"a\"\\],\"types\":\\[\"integer\"\\]\\}\n\\[1\\]\n\\{\"end\":true,\"level\":\"lease\",\"index\":\\d+\\}\n$",
+            "^\\{\"item\":0,\"columns\":\\[\"a\"\\],\"types\":\\[\"integer\"\\]\\}\n\\[1\\]\n"
+                + "\\{\"end\":true,\"level\":\"lease\",\"index\":\\d+\\}\n$",
             await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
         );
     }
@@ -388,7 +391,7 @@ public sealed class DataApiTests : IAsyncLifetime
         Assert.Equal(System.Net.HttpStatusCode.InsufficientStorage, response.StatusCode);
         Assert.Equal("rejected", HttpCaller.Header(response, "X-Graft-Outcome"));
         Assert.Contains(
-            "free space",
+            "Free disk space",
             await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken),
             StringComparison.Ordinal
         );
@@ -462,7 +465,11 @@ public sealed class DataApiTests : IAsyncLifetime
             headers: ("Idempotency-Key", key)
         );
 
-        Assert.StartsWith("400 Idempotency-Key is <session>/<number>", answer, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "400 Idempotency-Key must have the form <session>/<number>",
+            answer,
+            StringComparison.Ordinal
+        );
         Assert.Empty(_server.Machine.Applied);
     }
 
@@ -478,7 +485,7 @@ public sealed class DataApiTests : IAsyncLifetime
         foreach (string query in (string[])[$"session={session}", $"session={session}&number=0", "sequence=0", ""])
         {
             Assert.StartsWith(
-                "400 say entry=",
+                "400 specify entry=",
                 await _server.Client.GetAsync($"/api/v1/outcome?{query}"),
                 StringComparison.Ordinal
             );
@@ -503,7 +510,7 @@ public sealed class DataApiTests : IAsyncLifetime
     [InlineData("8761h")]
     public async Task An_invalid_session_lifetime_is_rejected(string lifetime) =>
         Assert.StartsWith(
-            "400 lifetime is a duration",
+            "400 lifetime must be a positive duration",
             await _server.Client.PostAsync($"/api/v1/sessions?lifetime={lifetime}"),
             StringComparison.Ordinal
         );

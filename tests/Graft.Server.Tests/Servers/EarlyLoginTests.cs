@@ -6,7 +6,7 @@ namespace Graft.Server.Tests;
 /// <summary>A node accepts connections before it has opened the database that contains the accounts.</summary>
 public sealed class EarlyLoginTests : IDisposable
 {
-    private const string Starting = "503 this node hasn't opened its database yet; try again, or see its log";
+    private const string Starting = "503 this node hasn't opened its database yet; retry, or check the node's log";
     private const string Secret = "0123456789abcdef0123456789abcdef";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-early-").FullName;

@@ -65,7 +65,7 @@ public sealed class EventStreamTests
         }
 
         Assert.Contains(
-            "applies nothing",
+            "has stopped applying the log",
             Assert.Single(log.Lines, static line => line.Id == 1101).Text,
             StringComparison.Ordinal
         );
@@ -150,7 +150,7 @@ public sealed class EventStreamTests
             );
 
         Assert.Equal(status.Explain(), Late(0.2).Explain());
-        Assert.Contains("hasn't answered for 2000 ms", Late(2.1).Explain(), StringComparison.Ordinal);
+        Assert.Contains("has not responded for 2000 ms", Late(2.1).Explain(), StringComparison.Ordinal);
         Assert.Equal(Late(2.1).Explain(), Late(2.9).Explain());
     }
 

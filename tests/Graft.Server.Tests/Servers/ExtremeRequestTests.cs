@@ -123,7 +123,7 @@ public sealed class ExtremeRequestTests
         HranaException missing = Assert.Throws<HranaException>(() => StatementBinder.Bind(statement, out _));
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000);
-        Assert.Equal("parameter 2 has no argument", missing.Message);
+        Assert.Equal("missing argument for parameter 2", missing.Message);
     }
 
     private static HttpRequestMessage RequestOf(ExtremeText draws)

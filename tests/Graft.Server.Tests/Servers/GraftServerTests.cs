@@ -152,7 +152,7 @@ public sealed class GraftServerTests
         await server.Database.Entered.Task;
 
         Assert.StartsWith(
-            "503 too many bytes",
+            "503 requests in progress are using too much memory",
             await server.Client.PostAsync("/db/execute", """["INSERT b"]""".PadRight(90)),
             StringComparison.Ordinal
         );
@@ -189,7 +189,7 @@ public sealed class GraftServerTests
         );
 
         Assert.StartsWith(
-            "503 too many bytes",
+            "503 requests in progress are using too much memory",
             await server.Client.PostAsync("/db/execute?queue", """["INSERT c"]""".PadRight(90)),
             StringComparison.Ordinal
         );

@@ -67,7 +67,7 @@ public sealed class GraftTestServerTests
             GraftTestServer.StartAsync(options, Cancellation)
         );
 
-        Assert.Equal("The test server can't begin with Sql: no such table: u", refused.Message);
+        Assert.Equal("Failed to initialize the test server from Sql: no such table: u", refused.Message);
         Assert.False(Directory.Exists(folder));
     }
 

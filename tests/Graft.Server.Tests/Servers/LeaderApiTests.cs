@@ -33,17 +33,17 @@ public sealed class LeaderApiTests
         await using TestServer server = await TestServer.StartAsync();
 
         Assert.EndsWith(
-            "\"to\":null,\"lag\":null,\"why_not\":\"no other voter can be reached that has the data\"}",
+            "\"to\":null,\"lag\":null,\"why_not\":\"no other voter with a full copy of the data is reachable\"}",
             await server.Client.PostAsync("/api/v1/leader?dry_run", ""),
             StringComparison.Ordinal
         );
         Assert.EndsWith(
-            "\"why_not\":\"n7 is no member\"}",
+            "\"why_not\":\"n7 is not a member of this cluster\"}",
             await server.Client.PostAsync("/api/v1/leader?dry_run", """{"to":"n7"}"""),
             StringComparison.Ordinal
         );
         Assert.EndsWith(
-            $"\"why_not\":\"{server.Server.Node.Id} leads already\"}}",
+            $"\"why_not\":\"{server.Server.Node.Id} is already the leader\"}}",
             await server.Client.PostAsync("/api/v1/leader?dry_run", $$"""{"to":"{{server.Server.Address}}"}"""),
             StringComparison.Ordinal
         );

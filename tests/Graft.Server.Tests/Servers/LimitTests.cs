@@ -28,15 +28,21 @@ public sealed class LimitTests : IAsyncLifetime
         );
 
         Assert.Equal(
-            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[1]]},{"error":"the query ran for longer than 0.2 s; narrow it, or allow more"},"""
-                + """{"error":"this wasn't run: a query in front of it has reached a limit that ends the request"}],"error":"the query ran for longer than 0.2 s; narrow it, or allow more"}""",
+            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[1]]},{"error":"the query """
+                + """timed out after 0.2 s; narrow the query, or raise the timeout"},"""
+                + """{"error":"this wasn't run: a query in front of it has reached a limit that ends the """
+                + """request"}],"error":"the query timed out after 0.2 s; """
+                + """narrow the query, or raise the timeout"}""",
             answer
         );
     }
 
     [Theory]
-    [InlineData("max_rows=2", "the query has more than 2 rows; ask for fewer, or allow more")]
-    [InlineData("max_bytes=600", "the answer would be longer than 600 bytes; ask for less, or allow more")]
+    [InlineData("max_rows=2", "the query has more than 2 rows; add a LIMIT clause, or raise the row limit")]
+    [InlineData(
+        "max_bytes=600",
+        "the answer would be longer than 600 bytes; select less data, or raise the result size limit"
+    )]
     public async Task An_oversized_result_does_not_affect_other_queries(string limit, string why)
     {
         string many = $"SELECT '{new string('x', 400)}' UNION ALL SELECT 2 UNION ALL SELECT '{new string('y', 400)}'";
@@ -56,7 +62,8 @@ public sealed class LimitTests : IAsyncLifetime
     [Fact]
     public async Task A_rejected_write_reports_the_error_in_its_results() =>
         Assert.Matches(
-            """^200 \{"results":\[\{"error":"(the request began a transaction and didn't end it[^"]*)"\}\],"error":"\1"\}$""",
+            """^200 \{"results":\[\{"error":"(the request began a transaction and didn't end it["""
+                + """^"]*)"\}\],"error":"\1"\}$""",
             await Client.PostAsync("/db/execute", """["BEGIN"]""")
         );
 
@@ -82,7 +89,8 @@ public sealed class LimitTests : IAsyncLifetime
     public async Task Foreign_keys_that_are_switched_at_the_end_of_a_text_change_nothing(int blanks, string value)
     {
         string dump =
-            $"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE p(a PRIMARY KEY);\nCREATE TABLE c(a REFERENCES p);{new string(' ', blanks)}\n"
+            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE p(a PRIMARY KEY);\nCREATE TABLE c(a "
+            + $"REFERENCES p);{new string(' ', blanks)}\n"
             + $"INSERT INTO c VALUES(1);\nINSERT INTO p VALUES(1);\nCOMMIT;\nPRAGMA foreign_keys={value};";
 
         string loaded = await Client.AskAsync(HttpMethod.Post, "/db/load", dump, "text/plain");

@@ -64,7 +64,7 @@ public sealed class LoginTests : IAsyncLifetime
         );
 
         Assert.Equal(401, (int)answer.StatusCode);
-        Assert.Contains("isn't UTF-8", await answer.Content.ReadAsStringAsync(Over), StringComparison.Ordinal);
+        Assert.Contains("is not valid UTF-8", await answer.Content.ReadAsStringAsync(Over), StringComparison.Ordinal);
         Assert.Equal(200, await StatusAsync(SecuredServer.Basic("ada", "M\uFFFDller of Berlin")));
     }
 
@@ -229,7 +229,7 @@ public sealed class LoginTests : IAsyncLifetime
         GroupStatus status = await second.Server.Node.Group().StatusAsync();
         Assert.True(
             status.Raft!.LogStart.Index > LogIndex.Zero,
-            $"It has the log from its beginning, and not the snapshot {last}."
+            $"The node has the whole log instead of snapshot {last}."
         );
         Assert.StartsWith(
             "200",
@@ -328,7 +328,10 @@ public sealed class LoginTests : IAsyncLifetime
 
         Assert.Contains("secret", first, StringComparison.Ordinal);
         Assert.Equal(first, again);
-        Assert.Equal("403 That number of the session was somebody else's; what was answered to it isn't told.", other);
+        Assert.Equal(
+            "403 Another user already used this session sequence number, so its result is not available to you.",
+            other
+        );
         Assert.Equal(ReplyStatus.Rejected, fenced.Status);
         Assert.DoesNotContain(
             "secret",
@@ -375,7 +378,7 @@ public sealed class LoginTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_right_password_is_let_in_whatever_was_guessed_before()
+    public async Task A_correct_password_is_accepted_after_failed_attempts()
     {
         await _cluster.SetAsync("ada", "read");
         for (int i = 0; i < 6; i++)
@@ -462,7 +465,9 @@ public sealed class LoginTests : IAsyncLifetime
 
     // The node logs this message when it first throttles a login.
     private bool IsSlowed() =>
-        _cluster.Log.Lines.Any(static line => line.Text.EndsWith("have to wait.", StringComparison.Ordinal));
+        _cluster.Log.Lines.Any(static line =>
+            line.Text.EndsWith("further attempts are delayed.", StringComparison.Ordinal)
+        );
 
     private GraftClient ClientOf(Credential credential) =>
         new(new ClientOptions { Seeds = [_cluster.First.Server.Address], Credential = credential });

@@ -16,7 +16,7 @@ public sealed class LoginThrottleTests
         double[] waits = [.. Enumerable.Range(0, 14).Select(_ => Fail(brake, "1.2.3.4", "ada"))];
 
         Assert.Equal([0, 0, 0, 0, 0, 0.25, 0.5, 1, 2, 4, 5, 5, 5, 5], waits);
-        Assert.Equal(["5 logins as 'ada' from 1.2.3.4 have failed; the next ones have to wait."], told);
+        Assert.Equal(["5 logins as 'ada' from 1.2.3.4 have failed; further attempts are delayed."], told);
     }
 
     [Fact]
@@ -111,7 +111,8 @@ public sealed class LoginThrottleTests
 
         Assert.Equal(
             [
-                @"5 logins as 'x'\u000a2026 fatal\u001b[31m\u2028\u202e' from 1.2.3.4 have failed; the next ones have to wait.",
+                @"5 logins as 'x'\u000a2026 fatal\u001b[31m\u2028\u202e' from 1.2.3.4 have failed; further "
+                    + @"attempts are delayed.",
             ],
             told
         );

@@ -159,7 +159,7 @@ public sealed class MembersApiTests
         );
 
         Assert.Matches(
-            $"^400 {leader.Server.Address} is the address of n[0-9]+ and of n[0-9]+; say which by its id$",
+            $"^400 {leader.Server.Address} is the address of both n[0-9]+ and n[0-9]+; specify the node ID instead$",
             answer
         );
         Assert.Equal(3, leader.Server.Node.Group().Members.Members.Length);
@@ -194,7 +194,7 @@ public sealed class MembersApiTests
             Assert.NotEmpty(node.GetProperty("error").GetString()!);
         });
         Assert.True(nodes[c.Server.Node.Id.ToString()].GetProperty("reachable").GetBoolean());
-        Assert.Equal("400 scope is all, or left out", await c.Client.GetAsync("/api/v1/cluster?scope=some"));
+        Assert.Equal("400 scope must be 'all' or omitted", await c.Client.GetAsync("/api/v1/cluster?scope=some"));
     }
 
     private static async Task<Dictionary<string, JsonElement>> AskAllAsync(TestServer server) =>

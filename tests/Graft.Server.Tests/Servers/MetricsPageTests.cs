@@ -54,11 +54,11 @@ public sealed class MetricsPageTests
         clock.Advance(TimeSpan.FromDays(1));
         watch.Check();
         watch.Check();
-        Assert.Contains("ends at", Assert.Single(said), StringComparison.Ordinal);
+        Assert.Contains("expires at", Assert.Single(said), StringComparison.Ordinal);
 
         clock.Advance(TimeSpan.FromDays(30));
         watch.Check();
-        Assert.Contains("has ended at", said[1], StringComparison.Ordinal);
+        Assert.Contains("expired at", said[1], StringComparison.Ordinal);
     }
 
     private static string[] NamesOf(string page) =>

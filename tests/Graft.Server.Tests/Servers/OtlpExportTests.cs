@@ -89,7 +89,7 @@ public sealed class OtlpExportTests
         await SendAsync();
         await SendAsync();
         Assert.Contains(
-            "doesn't take measurements and traces: it answers 503.",
+            "Can't export metrics and traces to the collector http://collector/: HTTP status 503.",
             Assert.Single(said),
             StringComparison.Ordinal
         );
@@ -97,7 +97,7 @@ public sealed class OtlpExportTests
         Volatile.Write(ref status, 200);
         await SendAsync();
         await SendAsync();
-        Assert.Equal("The collector http://collector/ takes measurements and traces again.", said[1]);
+        Assert.Equal("Resumed exporting metrics and traces to the collector http://collector/.", said[1]);
 
         await collector.StopAsync(TestContext.Current.CancellationToken);
         await Assert.ThrowsAsync<HttpRequestException>(SendAsync);

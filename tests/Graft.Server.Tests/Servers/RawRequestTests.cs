@@ -24,7 +24,8 @@ public sealed class RawRequestTests
         {
             string answer = await AskAsync(
                 server,
-                $"POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n{size}\r\n"
+                $"POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: "
+                    + $"chunked\r\n\r\n{size}\r\n"
             );
 
             Assert.Matches("^HTTP/1.1 400 Bad Request\r\n(.+\r\n)+\r\n.*chunk.*\n$", answer);
@@ -40,11 +41,12 @@ public sealed class RawRequestTests
 
         string answer = await AskAsync(
             server,
-            "POST /db/execute HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Encoding: gzip\r\nContent-Length: 4\r\n\r\n\u001f\u008b\u0008\u0000"
+            "POST /db/execute HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Encoding: "
+                + "gzip\r\nContent-Length: 4\r\n\r\n\u001f\u008b\u0008\u0000"
         );
 
         Assert.StartsWith("HTTP/1.1 415 ", answer, StringComparison.Ordinal);
-        Assert.Contains("the body is compressed (gzip)", answer, StringComparison.Ordinal);
+        Assert.Contains("compressed request bodies (gzip) are not supported", answer, StringComparison.Ordinal);
     }
 
     // pyrqlite does not read the body of an error response, and on the same connection would send its next write twice.
@@ -72,11 +74,16 @@ public sealed class RawRequestTests
 
         string answer = await AskAsync(
             server,
-            "POST /db/load HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 300000000\r\n\r\nCREATE TABLE t(a); INSERT INTO t VALUES (1);",
-            end: "graft restore does both\n"
+            "POST /db/load HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: "
+                + "300000000\r\n\r\nCREATE TABLE t(a); INSERT INTO t VALUES (1);",
+            end: "graft restore, which converts and loads the script\n"
         );
 
-        Assert.Matches("^HTTP/1.1 413 (.+\r\n)+\r\nthe text has 300000000 bytes.*graft restore does both\n$", answer);
+        Assert.Matches(
+            "^HTTP/1.1 413 (.+\r\n)+\r\nthe SQL script is 300000000 bytes.*graft restore, which converts and "
+                + "loads the script\n$",
+            answer
+        );
     }
 
     // HTTP/1.0 health checks may omit the Host header. Browsers always send it, so DNS rebinding is still detected.

@@ -43,6 +43,9 @@ public sealed class RequestContextTests
             "See MinRequestBodyDataRate.",
             StatusCodes.Status408RequestTimeout
         );
-        Assert.Equal("the body has come too slowly, or has stopped coming", Failures.Text(late));
+        Assert.Equal(
+            "timed out reading the request body: the client sent data too slowly or stopped sending",
+            Failures.Text(late)
+        );
     }
 }

@@ -43,7 +43,7 @@ public sealed class SecretFileTests : IDisposable
         File.WriteAllBytes(_path, [.. System.Text.Encoding.ASCII.GetBytes(Old), 0xFC]);
         string message = Assert.Throws<ArgumentException>(() => new SecretFile(_path, _time)).Message;
 
-        Assert.Contains("bytes that aren't UTF-8. Save the file as UTF-8", message, StringComparison.Ordinal);
+        Assert.Contains("is not valid UTF-8. Save it as UTF-8", message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -52,7 +52,8 @@ public sealed class SecretFileTests : IDisposable
         string message = Assert.Throws<ArgumentException>(() => Open("short")).Message;
 
         Assert.Equal(
-            $"The secret in {_path} can't be used: a secret has at least 32 characters, drawn at random; this one has 5.",
+            $"Can't load the cluster secret from {_path}: a secret must be at least 32 random characters, but "
+                + "this one has 5.",
             message
         );
     }

@@ -37,7 +37,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
         "[[\"t\"]]"
     )]
     [InlineData(
-        "SELECT m.name AS table_name, type FROM \\\"main\\\".sqlite_schema m WHERE type IN ('table','view') AND NOT name='sqlite_sequence'",
+        "SELECT m.name AS table_name, type FROM \\\"main\\\".sqlite_schema m WHERE type IN ('table','view') AND NOT "
+            + "name='sqlite_sequence'",
         "[[\"t\",\"table\"]]"
     )]
     [InlineData("SELECT sql FROM (SELECT * FROM sqlite_master) WHERE type='table'", "[[\"CREATE TABLE t(a)\"]]")]
@@ -98,11 +99,13 @@ public sealed class SqliteServerTests : IAsyncLifetime
             """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"last_insert_id":2,"rows_affected":1}]}""",
             await Client.PostAsync(
                 "/db/execute",
-                """[["INSERT INTO foo(name, age) VALUES(?, ?)","fiona",20],["INSERT INTO foo(name, age) VALUES(:name, $age)",{"name":"sinead","age":25}]]"""
+                """[["INSERT INTO foo(name, age) VALUES(?, ?)","fiona",20],["INSERT INTO foo(name, age) """
+                    + """VALUES(:name, $age)",{"name":"sinead","age":25}]]"""
             )
         );
         Assert.Equal(
-            """200 {"results":[{"columns":["id","name","age"],"types":["integer","text","integer"],"values":[[1,"fiona",20],[2,"sinead",25]]}]}""",
+            """200 {"results":[{"columns":["id","name","age"],"types":"""
+                + """["integer","text","integer"],"values":[[1,"fiona",20],[2,"sinead",25]]}]}""",
             await Client.GetAsync("/db/query?q=SELECT%20*%20FROM%20foo")
         );
         Assert.Equal(
@@ -136,7 +139,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         string rows = await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t");
         Assert.EndsWith("[[0]]}]}", rows, StringComparison.Ordinal);
         Assert.StartsWith(
-            "400 a query can't expect",
+            "400 an expected row count isn't supported in a query",
             await Client.PostAsync("/db/query", """[["SELECT a FROM t",{"$expected_rows":2}]]"""),
             StringComparison.Ordinal
         );
@@ -238,11 +241,14 @@ public sealed class SqliteServerTests : IAsyncLifetime
         );
 
         Assert.Equal(
-            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[{"$integer":"9007199254740993"}],[{"$real":"1.0"}],[{"$real":"-Infinity"}],[{"$blob":"AP8="}],[{"$text":"/wA="}],["x'00'"],[null]]}]}""",
+            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[["""
+                + """{"$integer":"9007199254740993"}],[{"$real":"1.0"}],[{"$real":"-Infinity"}],["""
+                + """{"$blob":"AP8="}],[{"$text":"/wA="}],["x'00'"],[null]]}]}""",
             await Client.GetAsync("/db/query?typing=lossless&q=SELECT+a+FROM+t")
         );
         Assert.Equal(
-            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[9007199254740993],[1],["-Infinity"],["AP8="],["\ufffd\u0000"],["x'00'"],[null]]}]}""",
+            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[9007199254740993],[1],"""
+                + """["-Infinity"],["AP8="],["\ufffd\u0000"],["x'00'"],[null]]}]}""",
             await Client.GetAsync("/db/query?q=SELECT+a+FROM+t")
         );
     }
@@ -251,7 +257,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
     public async Task A_dump_is_loaded_and_undone_whole_if_it_fails()
     {
         const string Dump =
-            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t(a);\nINSERT INTO t VALUES(1);\nINSERT INTO t VALUES(2);\nCOMMIT;\n";
+            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t(a);\nINSERT INTO t VALUES(1);\nINSERT "
+            + "INTO t VALUES(2);\nCOMMIT;\n";
         string loaded = await Client.AskAsync(HttpMethod.Post, "/db/load", Dump, "text/plain");
         string failed = await Client.AskAsync(
             HttpMethod.Post,
@@ -265,7 +272,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
         Assert.EndsWith(
             """[["t"]]}]}""",
             await Client.GetAsync(
-                "/db/query?q=SELECT+name+FROM+sqlite_master+WHERE+type='table'+AND+name+NOT+LIKE+'\\_graft%25'+ESCAPE+'\\'"
+                "/db/query?q=SELECT+name+FROM+sqlite_master+WHERE+type='table'+AND+name+NOT+LIKE+"
+                    + "'\\_graft%25'+ESCAPE+'\\'"
             ),
             StringComparison.Ordinal
         );
@@ -280,7 +288,9 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         string answer = await Client.PostAsync(
             path,
-            $"[{string.Join(',', Enumerable.Range(0, 50_000).Select(static i => $"[\"INSERT INTO t VALUES(?)\",{i}]"))}]"
+            "["
+                + string.Join(',', Enumerable.Range(0, 50_000).Select(static i => $"[\"INSERT INTO t VALUES(?)\",{i}]"))
+                + "]"
         );
 
         Assert.StartsWith(
@@ -356,7 +366,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
                 .Select(static i => $"INSERT INTO t VALUES({i},'{new string('x', 80)}',1);\n"),
         ];
         string dump =
-            $"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE u(a PRIMARY KEY);\nCREATE TABLE t(a, b, c REFERENCES u);\n{string.Concat(rows)}INSERT INTO u VALUES(1);\nCOMMIT;\n";
+            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE u(a PRIMARY KEY);\nCREATE TABLE t(a, b, c "
+            + $"REFERENCES u);\n{string.Concat(rows)}INSERT INTO u VALUES(1);\nCOMMIT;\n";
 
         string broken = await follower.Client.AskAsync(
             HttpMethod.Post,
@@ -383,7 +394,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
             await follower.Client.GetAsync("/api/v1/load")
         );
         Assert.StartsWith(
-            "400 line 30,007 isn't UTF-8, and its letters depend on the code page: ",
+            "400 line 30,007 is not valid UTF-8, and the encoding is ambiguous: ",
             await follower.Client.SendBytesAsync("/db/load", [.. System.Text.Encoding.UTF8.GetBytes(dump), 0xC3, 0xEE]),
             StringComparison.Ordinal
         );
@@ -396,7 +407,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
     public async Task SQL_with_a_BOM_and_trailing_zero_bytes_is_loaded(int blanks)
     {
         string text =
-            $"\uFEFFPRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);{new string(' ', blanks)}INSERT INTO t VALUES('größer');\n{new string('\0', 70_000)}";
+            $"\uFEFFPRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);{new string(' ', blanks)}INSERT INTO t "
+            + $"VALUES('größer');\n{new string('\0', 70_000)}";
 
         Assert.StartsWith(
             """200 {"results":[{""",
@@ -420,7 +432,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await Client.PostAsync(
             "/db/execute",
-            """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('x', randomblob(100000))"]"""
+            """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('x', """
+                + """randomblob(100000))"]"""
         );
         using HttpResponseMessage taken = await Client.SendAsync(HttpMethod.Get, backup);
         byte[] file = await taken.Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
@@ -432,7 +445,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
         Assert.StartsWith("""200 {"results":[]""", loaded, StringComparison.Ordinal);
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
         const string Contents =
-            "/db/query?level=strong&q=SELECT+*+FROM+t+UNION+ALL+SELECT+name,sql+FROM+sqlite_master+WHERE+name+NOT+LIKE+'$_graft%25'+ESCAPE+'$'";
+            "/db/query?level=strong&q=SELECT+*+FROM+t+UNION+ALL+SELECT+name,sql+FROM+sqlite_master+WHERE+"
+            + "name+NOT+LIKE+'$_graft%25'+ESCAPE+'$'";
         Assert.Equal(await Client.GetAsync(Contents), await other.Client.GetAsync(Contents));
     }
 
@@ -441,7 +455,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await Client.PostAsync(
             "/db/execute",
-            """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('it''s', randomblob(100))","CREATE TABLE u(a)"]"""
+            """["CREATE TABLE t(a PRIMARY KEY, b)","CREATE INDEX i ON t(b)","INSERT INTO t VALUES('it''s', """
+                + """randomblob(100))","CREATE TABLE u(a)"]"""
         );
         using HttpResponseMessage taken = await Client.SendAsync(HttpMethod.Get, "/db/backup?fmt=sql&tables=t");
         string dump = await taken.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
@@ -462,8 +477,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("u", "400 there is no table u")]
-    [InlineData("t,u&compress", "400 there is no table u")]
+    [InlineData("u", "400 no such table: u")]
+    [InlineData("t,u&compress", "400 no such table: u")]
     [InlineData("v,T", "200 PRAGMA")]
     public async Task A_backup_of_a_missing_table_is_rejected(string tables, string answer)
     {
@@ -481,12 +496,13 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [InlineData(
         "&max_rows=20000",
         20_000,
-        "{\"end\":true,\"error\":\"the query has more than 20000 rows; ask for fewer, or allow more\""
+        "{\"end\":true,\"error\":\"the query has more than 20000 rows; add a LIMIT clause, or raise the row limit\""
     )]
     public async Task A_large_NDJSON_result_has_one_header_and_obeys_limits(string more, int least, string end)
     {
         const string Many =
-            "WITH+RECURSIVE+c(i)+AS+(SELECT+1+UNION+ALL+SELECT+i%2B1+FROM+c+LIMIT+30000)+SELECT+i,'some+text'+AS+t+FROM+c";
+            "WITH+RECURSIVE+c(i)+AS+(SELECT+1+UNION+ALL+SELECT+i%2B1+FROM+c+LIMIT+30000)+SELECT+i,'some+"
+            + "text'+AS+t+FROM+c";
         string answer = await Client.GetAsync($"/db/query?format=ndjson&level=linearizable{more}&q={Many}");
 
         string[] lines = answer.Split('\n');
@@ -501,7 +517,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         string refused = await Client.PostAsync("/api/v1/users", """{"name":"ada","permissions":["admin"]}""");
 
-        Assert.StartsWith("403 This node was started without the cluster's secret.", refused, StringComparison.Ordinal);
+        Assert.StartsWith("403 This node was started without the cluster secret.", refused, StringComparison.Ordinal);
         Assert.Equal("""200 {"users":[]}""", await Client.GetAsync("/api/v1/users"));
     }
 
@@ -514,12 +530,13 @@ public sealed class SqliteServerTests : IAsyncLifetime
         string from = await Client.GetAsync("/api/v1/log?from=1&count=1000");
 
         Assert.Matches(
-            """^200 \{"commit":(\d+),"entries":\[\{"index":\1,"term":\d+,"kind":"Command","time":"[^"]+","bytes":\d+,"text":"CREATE TABLE shown\(a\); INSERT INTO shown VALUES\(1\)"\}\]\}$""",
+            """^200 \{"commit":(\d+),"entries":\[\{"index":\1,"term":\d+,"kind":"Command","time":"["""
+                + """^"]+","bytes":\d+,"text":"CREATE TABLE shown\(a\); INSERT INTO shown VALUES\(1\)"\}\]\}$""",
             last
         );
-        Assert.Contains("a version of SQLite is agreed on", from, StringComparison.Ordinal);
+        Assert.Contains("set initial SQLite version", from, StringComparison.Ordinal);
         Assert.StartsWith(
-            "400 from is an index",
+            "400 from must be a log index",
             await Client.GetAsync("/api/v1/log?from=0"),
             StringComparison.Ordinal
         );
@@ -553,7 +570,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [Theory]
     [InlineData("PK\u0003\u0004.", "a ZIP archive")]
     [InlineData("%PDF-1.7", "a PDF document")]
-    [InlineData("7\u007f\u0006\u0082", "the WAL of a database")]
+    [InlineData("7\u007f\u0006\u0082", "the WAL file of a database")]
     [InlineData("\u00fd7zXZ\0", "compressed with xz")]
     public async Task An_unsupported_file_is_rejected_with_its_detected_type(string head, string what)
     {
@@ -562,12 +579,12 @@ public sealed class SqliteServerTests : IAsyncLifetime
         foreach (string path in (string[])["/db/load", "/boot"])
         {
             Assert.StartsWith(
-                $"400 this can't be loaded: it is {what}",
+                $"400 can't load the file: it is {what}",
                 await Client.SendBytesAsync(path, file),
                 StringComparison.Ordinal
             );
             Assert.StartsWith(
-                $"400 this can't be loaded: it is {what}",
+                $"400 can't load the file: it is {what}",
                 await Client.SendBytesAsync(path, Pack(file)),
                 StringComparison.Ordinal
             );
@@ -586,7 +603,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         foreach (int missing in (int[])[1, 8, 20])
         {
             Assert.StartsWith(
-                "400 the file is compressed with gzip, and is cut off or damaged",
+                "400 the gzip file is truncated or corrupt",
                 await Client.SendBytesAsync("/db/load", packed[..^missing]),
                 StringComparison.Ordinal
             );
@@ -614,7 +631,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
             TestContext.Current.CancellationToken
         );
 
-        Assert.Contains("cut off or damaged", cut.Answer.Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains("truncated or corrupt", cut.Answer.Refusal?.Message, StringComparison.Ordinal);
         Assert.Null(whole.Answer.Refusal);
         string read = await Client.GetAsync("/db/query?q=SELECT+*+FROM+t");
         Assert.Contains("no such table: t", read, StringComparison.Ordinal);
@@ -631,7 +648,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         "SQLite format 3\0"u8.CopyTo(database);
 
         Assert.StartsWith(
-            "400 the file is compressed with gzip, and comes to more than 1048576 bytes",
+            "400 the gzip file decompresses to more than 1048576 bytes",
             await small.Client.SendBytesAsync("/db/load", Pack(database)),
             StringComparison.Ordinal
         );
@@ -782,7 +799,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
             using HttpResponseMessage written = await server.Client.SendAsync(
                 HttpMethod.Post,
                 "/db/execute",
-                """["INSERT INTO t(b) SELECT random() FROM (VALUES(1),(2),(3)) ORDER BY random()","INSERT INTO t DEFAULT VALUES"]"""
+                """["INSERT INTO t(b) SELECT random() FROM (VALUES(1),(2),(3)) ORDER BY random()","INSERT INTO """
+                    + """t DEFAULT VALUES"]"""
             );
             index = HttpCaller.Header(written, "X-Graft-Index")!;
         }
@@ -826,7 +844,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
         string outcome = await server.Client.GetAsync($"/api/v1/outcome?session={session}&sequence=1");
         Assert.StartsWith("""200 {"outcome":"applied","index":""", outcome, StringComparison.Ordinal);
-        Assert.Contains("it was carried out, and has failed: UNIQUE", outcome, StringComparison.Ordinal);
+        Assert.Contains("the write was executed, but failed: UNIQUE", outcome, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -910,7 +928,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
             await slow.ReceiveAsync(new byte[100], TestContext.Current.CancellationToken);
 
             Assert.StartsWith(
-                "503 too many bytes of answers",
+                "503 responses in progress are using too much memory",
                 await server.Client.PostAsync("/db/query?timeout=200ms", Long),
                 StringComparison.Ordinal
             );

@@ -9,8 +9,8 @@ namespace Graft.Server.Tests;
 /// <summary>Tests that a node whose accounts are not current tells clients to retry, on every protocol.</summary>
 public sealed class StaleAccountTests : IAsyncLifetime
 {
-    private const string Halted = "this node can't check logins because it no longer applies writes";
-    private const string Rebuilding = "503 this node can't check logins until its new database has caught up";
+    private const string Halted = "this node has stopped applying writes and can't verify credentials";
+    private const string Rebuilding = "503 this node can't verify credentials until its new database has caught up";
     private const string LocalRead = "/db/query?level=none&q=SELECT+1";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
@@ -44,7 +44,7 @@ public sealed class StaleAccountTests : IAsyncLifetime
                 var method = new HttpMethod(route.Methods.Split(',')[0]);
                 string answer = await client.AskAsync(method, route.Path, headers: login);
                 Assert.StartsWith("503", answer, StringComparison.Ordinal);
-                Assert.Contains("no longer applies writes", answer, StringComparison.Ordinal);
+                Assert.Contains("has stopped applying writes", answer, StringComparison.Ordinal);
             }
         }
 

@@ -22,8 +22,8 @@ public sealed class StartNoticeTests
         );
 
         const string Warning =
-            "This node was started with the time zone +09:00, but its cluster has +02:00, which "
-            + "holds on all nodes. To change it: graft configuration set time-zone=+09:00";
+            "This node was started with the time zone +09:00, but the cluster's time zone is +02:00, which "
+            + "applies to all nodes. To change it, run: graft configuration set time-zone=+09:00";
         (int _, LogLevel level, string _) = Assert.Single(log.Lines, static line => line.Text == Warning);
         Assert.Equal(LogLevel.Warning, level);
     }
@@ -45,8 +45,8 @@ public sealed class StartNoticeTests
 
             string said = await mistaken.Server.OtherCluster.WaitAsync(TestContext.Current.CancellationToken);
             Assert.Equal(
-                $"This node was told to join other nodes, but its data belong to cluster {own}, "
-                    + $"and {meant.Server.Address} belongs to cluster {meant.Server.Node.Cluster}.",
+                $"This node is configured to join a different cluster: its data belongs to cluster {own}, "
+                    + $"but {meant.Server.Address} belongs to cluster {meant.Server.Node.Cluster}.",
                 said
             );
 

@@ -43,7 +43,7 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
             headers: SecuredServer.Basic(new string('x', 300_000))
         );
 
-        Assert.Equal("401 the login is too long: a name has up to 128 bytes", answer);
+        Assert.Equal("401 the credentials are too long: a username must be at most 128 bytes", answer);
     }
 
     /// <summary>Authenticated clients keep the normal message size limit.</summary>
@@ -72,7 +72,7 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
         WebSocketReceiveResult refused = await stranger.ReceiveAsync(new byte[1000], Over);
         Assert.Equal(WebSocketCloseStatus.PolicyViolation, refused.CloseStatus);
         Assert.Equal(
-            "a message is longer than 4096 bytes, and it isn't known yet whose",
+            "the message exceeds the limit of 4096 bytes for unauthenticated clients",
             refused.CloseStatusDescription
         );
         Assert.Contains("hello_ok", await ReceiveAsync(known), StringComparison.Ordinal);

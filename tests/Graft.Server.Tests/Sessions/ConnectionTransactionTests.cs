@@ -146,7 +146,7 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
             StringComparison.Ordinal
         );
         Assert.StartsWith(
-            "SQLITE 517: the transaction was rolled back; end it by ROLLBACK",
+            "SQLITE 517: the transaction was rolled back; send ROLLBACK",
             await RunAsync(_one, "INSERT INTO c VALUES (NULL)"),
             StringComparison.Ordinal
         );

@@ -85,7 +85,8 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     {
         await RunAsync(
             "CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE stats(n); CREATE TABLE child(parent);"
-                + "CREATE TABLE noted(n); INSERT INTO stats VALUES (0), (0), (0); CREATE TRIGGER notes BEFORE INSERT ON "
+                + "CREATE TABLE noted(n); INSERT INTO stats VALUES (0), (0), (0); "
+                + "CREATE TRIGGER notes BEFORE INSERT ON "
                 + "noted BEGIN INSERT INTO child VALUES (last_insert_rowid()); END"
         );
 
@@ -120,7 +121,7 @@ public sealed class SqlConnectionTests : IAsyncLifetime
             Cancellation
         );
 
-        Assert.Contains("total_changes() isn't known", answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains("total_changes() is not supported", answer.FirstFailure?.Message, StringComparison.Ordinal);
         Assert.Equal("1", await RunAsync("INSERT INTO t VALUES ('total_changes()')"));
     }
 

@@ -48,7 +48,7 @@ public sealed class TransactionApiTests
             StringComparison.Ordinal
         );
         Assert.StartsWith(
-            "400 tx names a transaction",
+            "400 tx must be a transaction name",
             await server.Client.GetAsync("/db/query?q=SELECT+1&tx=1"),
             StringComparison.Ordinal
         );
@@ -74,7 +74,7 @@ public sealed class TransactionApiTests
         await first.Client.PostAsync("/db/execute", """["INSERT INTO t VALUES (2)"]""");
 
         Assert.Equal(
-            $"421 the transaction is open on {second.Server.Address}: send its requests there",
+            $"421 the transaction is open on {second.Server.Address}; send its requests to that node",
             (await first.Client.GetAsync($"/db/query?q=SELECT+1&tx={name}")).Trim()
         );
         Assert.StartsWith(
@@ -225,7 +225,7 @@ public sealed class TransactionApiTests
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
         Assert.StartsWith(
-            "405 tx=begin takes POST, not GET",
+            "405 tx=begin requires POST, not GET",
             await server.Client.GetAsync("/db/query?q=DROP+TABLE+t&tx=begin&commit"),
             StringComparison.Ordinal
         );

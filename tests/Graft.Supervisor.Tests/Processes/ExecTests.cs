@@ -134,7 +134,7 @@ public sealed class ExecTests : IDisposable
     }
 
     [Theory]
-    [InlineData("PATH=/bin exec $GRAFT missing", 127, "missing is in none of the folders of PATH: /bin")]
+    [InlineData("PATH=/bin exec $GRAFT missing", 127, "missing: command not found in PATH (/bin)")]
     [InlineData("exec $GRAFT ./app.db", 126, "./app.db: Permission denied")]
     public void A_failed_start_returns_the_shells_exit_code(string line, int exitCode, string errors)
     {
@@ -147,9 +147,12 @@ public sealed class ExecTests : IDisposable
     }
 
     [Theory]
-    [InlineData("exec $GRAFT cat < app.db", "Its input is")]
-    [InlineData("exec $GRAFT echo >> app.db-wal", "Its output is")]
-    public void A_file_of_the_database_is_refused_since_closing_it_would_end_the_locks(string line, string expected)
+    [InlineData("exec $GRAFT cat < app.db", "The command's stdin is")]
+    [InlineData("exec $GRAFT echo >> app.db-wal", "The command's stdout is")]
+    public void Redirection_to_a_database_file_is_rejected_because_closing_it_releases_locks(
+        string line,
+        string expected
+    )
     {
         string locks = ReadLocks();
         using TypedLine typed = Type(line);

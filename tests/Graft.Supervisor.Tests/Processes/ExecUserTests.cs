@@ -6,7 +6,7 @@ namespace Graft.Supervisor.Tests;
 public sealed class ExecUserTests : IDisposable
 {
     private const string Other = "nobody";
-    private const string OnlyRoot = "Only root can be somebody else.";
+    private const string OnlyRoot = "Only root can run as another user.";
 
     private readonly ProgramFolder _folder = new();
 
@@ -22,14 +22,18 @@ public sealed class ExecUserTests : IDisposable
 
         Assert.Equal(126, typed.WaitForExitCode());
 
-        Assert.StartsWith("The program runs as root. Only root may ", typed.ReadAll().Errors, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Permission denied: the application runs as root, so only root can ",
+            typed.ReadAll().Errors,
+            StringComparison.Ordinal
+        );
         node.EndInput();
         Assert.Equal(0, node.WaitForExit());
     }
 
     [Theory]
     [InlineData("$GRAFT id -un > output; cat output", $"{Other}\n", "")]
-    [InlineData("mkdir -m 700 closed; cd closed; $GRAFT id", "", $"It runs as {Other}, who may not enter ")]
+    [InlineData("mkdir -m 700 closed; cd closed; $GRAFT id", "", $"The command runs as {Other}, who can't access ")]
     public void A_command_of_root_runs_as_the_program_s_user(string line, string output, string errors)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, OnlyRoot);

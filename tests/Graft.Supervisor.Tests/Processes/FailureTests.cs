@@ -17,12 +17,12 @@ public sealed class FailureTests : IDisposable
         using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
         node.Ask("create table t(a)");
         node.Send(NodeMessage.Majority, 0, 0);
-        node.WaitForLog("There is no majority");
+        node.WaitForLog("Quorum lost");
         Assert.Equal("database is locked", node.Ask("insert into t values(1)"));
         Assert.Equal("[]", node.Ask("select * from t"));
 
         node.Send(NodeMessage.Majority, MessageHeader.Yes, 0);
-        node.WaitForLog("There is a majority again");
+        node.WaitForLog("Quorum restored");
 
         Assert.Equal("[]", node.Ask("insert into t values(2)"));
         node.EndInput();

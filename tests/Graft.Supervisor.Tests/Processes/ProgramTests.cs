@@ -110,11 +110,7 @@ public sealed class ProgramTests : IDisposable
 
         Assert.Equal(127, node.WaitForExit());
 
-        Assert.StartsWith(
-            "graft: no-such-program is in none of the folders of PATH: ",
-            node.Errors,
-            StringComparison.Ordinal
-        );
+        Assert.StartsWith("graft: no-such-program: command not found in PATH (", node.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -23,7 +23,7 @@ public sealed class RefusalTests : IDisposable
         Assert.Equal(0, node.WaitForExit());
 
         Assert.Contains(error, node.Errors, StringComparison.Ordinal);
-        Assert.Contains(node.Log, line => line.Contains("wanted to replace", StringComparison.Ordinal));
+        Assert.Contains(node.Log, line => line.Contains("tried to replace", StringComparison.Ordinal));
         Assert.Equal("0\napp.db\napp.db-shm\napp.db-wal\nnode.sock\nother.db\n", node.Output);
         _folder.AssertCopied();
     }
@@ -89,7 +89,7 @@ public sealed class RefusalTests : IDisposable
         Assert.Equal(0, node.WaitForExit());
 
         Assert.Equal(("app.db\napp.db-shm\napp.db-wal\nnode.sock\nother.db\n", ""), (node.Output, node.Errors));
-        Assert.DoesNotContain(node.Log, line => line.Contains("wanted to replace", StringComparison.Ordinal));
+        Assert.DoesNotContain(node.Log, line => line.Contains("tried to replace", StringComparison.Ordinal));
     }
 
     private NodeDouble Start(string command)

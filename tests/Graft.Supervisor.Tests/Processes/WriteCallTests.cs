@@ -176,7 +176,7 @@ public sealed class WriteCallTests : IDisposable
         Assert.Equal((0, "[(200,)]\n", ""), (node.WaitForExit(), node.Output, node.Errors));
 
         _folder.AssertCopied();
-        Assert.Contains(" 0 calls refused", node.Log[^1], StringComparison.Ordinal);
+        Assert.Contains(" 0 system calls rejected", node.Log[^1], StringComparison.Ordinal);
     }
 
     [Fact]
