@@ -87,7 +87,7 @@ internal sealed partial class TimelineLogger(ILogger? logger, Timeline timeline)
         return OfTerm().Replace(plain, "term ${number}");
     }
 
-    [GeneratedRegex(@"( of)? g1\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"(,| of| for| to)? g1\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex OfGroup();
 
     [GeneratedRegex(@"\bt(?<number>[0-9]+)\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]

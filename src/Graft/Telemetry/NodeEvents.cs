@@ -278,17 +278,17 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(
             1202,
             LogLevel.Information,
-            "{Node} stepped down as the leader of {Group}: {Why}. The current term is {Term}."
+            "{Node} stepped down as the leader of {Group}: {Why}. It is now in {Term}."
         )]
         internal static partial void LeadsNoMore(ILogger logger, NodeId node, GroupId group, string why, Term term);
 
-        [LoggerMessage(1203, LogLevel.Information, "{Node} follows {Leader}, the leader of {Group} in term {Term}.")]
+        [LoggerMessage(1203, LogLevel.Information, "{Node} follows {Leader}, the leader of {Group} in {Term}.")]
         internal static partial void Follows(ILogger logger, NodeId node, NodeId leader, GroupId group, Term term);
 
         [LoggerMessage(
             1204,
             LogLevel.Information,
-            "{Node} has not heard from the leader of {Group} for {Silence} ms. Waiting for an election in term {Term}."
+            "{Node} has not heard from the leader of {Group} for {Silence} ms. Waiting for an election in {Term}."
         )]
         internal static partial void Leaderless(ILogger logger, NodeId node, GroupId group, Term term, long silence);
 
@@ -345,7 +345,7 @@ internal sealed partial class NodeEvents : Actor
         [LoggerMessage(
             1210,
             LogLevel.Information,
-            "{Node}: disk space is available again, and {Group} accepts writes."
+            "{Node}: disk space is available again, and writes to {Group} are accepted."
         )]
         internal static partial void DiskHealed(ILogger logger, NodeId node, GroupId group);
 
@@ -430,7 +430,7 @@ internal sealed partial class NodeEvents : Actor
             TransferOutcome outcome
         );
 
-        [LoggerMessage(1221, LogLevel.Information, "{Node} became a candidate for {Group} in term {Term}.")]
+        [LoggerMessage(1221, LogLevel.Information, "{Node} became a candidate for {Group} in {Term}.")]
         internal static partial void Stands(ILogger logger, NodeId node, GroupId group, Term term);
 
         [LoggerMessage(1220, LogLevel.Warning, "{Node}, {Group}: {What}{Since}")]
