@@ -23,7 +23,7 @@ public sealed class FailureTests(Browser browser, Shop shop)
         await visit.GoAsync("#/timeline", "Timeline");
 
         await cluster.StopAsync(1);
-        await visit.Page.GetByRole(AriaRole.Link, new() { Name = "Continue on" }).First.ClickAsync();
+        await visit.Page.GetByRole(AriaRole.Link, new() { Name = "Switch to" }).First.ClickAsync();
         await Assertions.Expect(visit.Heading("Timeline")).ToBeVisibleAsync();
         var next = new Uri(visit.Page.Url);
         Assert.NotEqual(cluster.Address(1).Port, next.Port);
@@ -34,7 +34,7 @@ public sealed class FailureTests(Browser browser, Shop shop)
         await Assertions.Expect(late.Heading("Log in to Graft")).ToBeVisibleAsync();
         await late.Page.GotoAsync(late.Root + SecretFile.Login);
         await Assertions.Expect(late.Heading("No quorum")).ToBeVisibleAsync();
-        await Assertions.Expect(late.Page.GetByText("1 of 3 voters can be reached")).ToBeVisibleAsync();
+        await Assertions.Expect(late.Page.GetByText("1 of 3 voters reachable")).ToBeVisibleAsync();
         await Assertions.Expect(late.Page.GetByText("graft help no-quorum")).ToBeVisibleAsync();
         Assert.DoesNotContain("login", late.Page.Url, StringComparison.Ordinal);
     }

@@ -60,8 +60,8 @@ public sealed class KeyboardTests(Browser browser)
         // The database is empty, so no data can be lost.
         await visit.PressAsync("g", "k");
         await ChooseAsync(visit, given);
-        await visit.TabToAsync("Restore it", "Enter");
-        await visit.TabToAsync("Look at the tables", "Enter");
+        await visit.TabToAsync("Restore", "Enter");
+        await visit.TabToAsync("View tables", "Enter");
 
         await visit.TabToAsync("customer", "Enter");
         await Assertions.Expect(visit.Page.GetByText("Bob")).ToBeVisibleAsync();
@@ -69,7 +69,7 @@ public sealed class KeyboardTests(Browser browser)
         await visit.Page.GetByLabel("name text").WaitForAsync();
         await visit.TabToAsync("name text", "Control+a");
         await keys.TypeAsync("Eve & <b>Ann</b>");
-        await visit.TabToAsync("Change this row", "Enter");
+        await visit.TabToAsync("Save changes", "Enter");
         await Assertions
             .Expect(visit.Page.GetByRole(AriaRole.Gridcell, new() { Name = "Eve & <b>Ann</b>" }))
             .ToBeVisibleAsync();
@@ -84,7 +84,7 @@ public sealed class KeyboardTests(Browser browser)
         Assert.Contains("9007199254740993", dump, StringComparison.Ordinal);
 
         await ChooseAsync(visit, given);
-        await Assertions.Expect(dialog.GetByText("What is in the database now is lost")).ToBeVisibleAsync();
+        await Assertions.Expect(dialog.GetByText("All current data will be lost")).ToBeVisibleAsync();
         await Assertions.Expect(dialog.GetByRole(AriaRole.Textbox)).ToBeFocusedAsync();
         await keys.TypeAsync(server.Server.Address.ToString());
         await keys.PressAsync("Enter");
@@ -125,7 +125,7 @@ public sealed class KeyboardTests(Browser browser)
 
         await visit.Page.GotoAsync(visit.Root + "#/schema");
         await visit.Page.ReloadAsync();
-        await Assertions.Expect(visit.Page.GetByLabel("Name")).ToBeFocusedAsync();
+        await Assertions.Expect(visit.Page.GetByLabel("Username")).ToBeFocusedAsync();
         await keys.TypeAsync("ada");
         await keys.PressAsync("Tab");
         await keys.TypeAsync("difference engine");

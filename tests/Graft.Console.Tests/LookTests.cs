@@ -13,7 +13,7 @@ public sealed class LookTests(Browser browser, Shop shop)
         ("#/members", "Members"),
         ("#/nodes", "node1"),
         ("#/timeline", "Timeline"),
-        ("#/log", "Log"),
+        ("#/log", "Raft log"),
         ("#/metrics", "Metrics"),
         ("#/sql", "SQL"),
         ("#/schema", "Tables"),

@@ -34,7 +34,7 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Assertions.Expect(names).ToHaveCountAsync(7);
 
         await search.FillAsync("lindquistt");
-        await Assertions.Expect(visit.Page.GetByText("No row fits.")).ToBeVisibleAsync();
+        await Assertions.Expect(visit.Page.GetByText("No matching rows.")).ToBeVisibleAsync();
         await search.FillAsync("zürich");
 
         await Assertions.Expect(Cell(visit, "Ann Lindquist")).ToBeVisibleAsync();
@@ -50,7 +50,7 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Cell(visit, "Ann Lindquist").ClickAsync();
         await visit.Button("Delete row").ClickAsync();
         await Assertions
-            .Expect(dialog.GetByText("4 rows will be deleted: 1 row of guest, 2 rows of stay, 1 row of bill."))
+            .Expect(dialog.GetByText("4 rows will be deleted: 1 row in guest, 2 rows in stay, 1 row in bill."))
             .ToBeVisibleAsync();
         await visit.Button("Delete 4 rows").ClickAsync();
         await Assertions.Expect(Cell(visit, "Ann Lindquist")).Not.ToBeVisibleAsync();
@@ -60,7 +60,7 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Assertions.Expect(Cell(visit, "9007199254740993")).Not.ToBeVisibleAsync();
         await visit.GoAsync("#/schema/guest", "guest");
         await visit.Button("Undo").ClickAsync();
-        await visit.Button("Undo it").ClickAsync();
+        await visit.Button("Undo change").ClickAsync();
 
         await Assertions.Expect(Cell(visit, "Ann Lindquist")).ToBeVisibleAsync();
         await visit.GoAsync("#/schema/bill", "bill");
@@ -77,7 +77,7 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Assertions.Expect(dialog.GetByLabel("name text")).ToBeFocusedAsync();
         await visit.Page.Keyboard.TypeAsync("Dr. ");
         await visit.PressAsync("Escape");
-        await Assertions.Expect(dialog.GetByText("Press Escape again to drop it.")).ToBeVisibleAsync();
+        await Assertions.Expect(dialog.GetByText("Press Escape again to discard them.")).ToBeVisibleAsync();
         await visit.PressAsync("Escape");
         await Assertions.Expect(dialog).Not.ToBeVisibleAsync();
 

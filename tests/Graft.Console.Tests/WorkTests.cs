@@ -20,13 +20,13 @@ public sealed class WorkTests(Browser browser, Shop shop)
         await editor.FocusAsync();
         await keys.TypeAsync("DELETE FROM draft WHERE id = 2");
         await keys.PressAsync("Control+Enter");
-        await Assertions.Expect(visit.Page.GetByText("Press Enter to change the data.")).ToBeVisibleAsync();
+        await Assertions.Expect(visit.Page.GetByText("Press Enter to confirm.")).ToBeVisibleAsync();
         Assert.Equal(2, await CountAsync());
 
         await Assertions.Expect(visit.Button("Run write")).ToBeFocusedAsync();
         await keys.PressAsync("Enter");
         await Assertions.Expect(visit.Button("Run write")).ToBeVisibleAsync();
-        await Assertions.Expect(visit.Page.GetByText("Press Enter to change the data.")).Not.ToBeVisibleAsync();
+        await Assertions.Expect(visit.Page.GetByText("Press Enter to confirm.")).Not.ToBeVisibleAsync();
         await Assertions.Expect(visit.Page.GetByText("1 row").First).ToBeVisibleAsync();
         Assert.Equal(1, await CountAsync());
     }

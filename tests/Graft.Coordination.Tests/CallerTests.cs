@@ -78,7 +78,7 @@ public sealed class CallerTests
 
             Assert.Equal(
                 hasBlocks ? [] : ["The cluster at c:4001"],
-                logger.Texts.Select(static text => text.Split(" has")[0])
+                logger.Texts.Select(static text => text.Split(" does not host")[0])
             );
         });
 

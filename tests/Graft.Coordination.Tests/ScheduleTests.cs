@@ -324,7 +324,7 @@ public sealed class ScheduleTests
             await world.World.DelayAsync(3 * Minute);
 
             string told = Assert.Single(one.Log.Texts.Concat(two.Log.Texts), static text =>
-                text.Contains("runs on no node", StringComparison.Ordinal)
+                text.Contains("is not running on any node", StringComparison.Ordinal)
             );
             Assert.Contains(runs[0].Job == "one" ? "The job 'two'" : "The job 'one'", told, StringComparison.Ordinal);
             Assert.Single(runs.Select(static run => run.Job).Distinct());

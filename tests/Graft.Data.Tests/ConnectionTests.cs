@@ -11,11 +11,17 @@ namespace Graft.Data.Tests;
 public sealed class ConnectionTests(SharedServer server)
 {
     [Theory]
-    [InlineData("Data Source=app.db", "'data source' belongs to Microsoft.Data.Sqlite. Say where the cluster is")]
-    [InlineData("Host=a;Colour=red", "A connection string of Graft has no 'colour'. It may have: Host, Username")]
-    [InlineData("Host=a b", "The value 'a b' of 'Host' in a connection string isn't what it has to be: addresses")]
-    [InlineData("Host=a;Consistency=some", "it has to be: Linearizable, Lease, Bounded, Session, Local.")]
-    [InlineData("Host=a;Default Timeout=soon", "it has to be: whole seconds; 0 for no limit.")]
+    [InlineData(
+        "Data Source=app.db",
+        "'data source' is specific to Microsoft.Data.Sqlite and is not supported. Specify the cluster's nodes"
+    )]
+    [InlineData(
+        "Host=a;Colour=red",
+        "Connection string keyword 'colour' is not supported. Supported keywords: Host, Username"
+    )]
+    [InlineData("Host=a b", "Invalid value 'a b' for connection string keyword 'Host'. Expected: addresses")]
+    [InlineData("Host=a;Consistency=some", "Expected: Linearizable, Lease, Bounded, Session, Local.")]
+    [InlineData("Host=a;Default Timeout=soon", "Expected: a whole number of seconds, or 0 for no limit.")]
     public void An_invalid_connection_string_is_rejected_with_a_reason(string text, string message)
     {
         var wrong = Assert.Throws<ArgumentException>(() => new GraftConnection(text));
@@ -136,7 +142,7 @@ public sealed class ConnectionTests(SharedServer server)
                     transaction.Commit();
                     transaction.Commit();
                     return null;
-                }), static open => With(open, "SELECT 1", static command => command.CommandType = CommandType.StoredProcedure), static open => With(open, "SELEC 1", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT * FROM missing", static command => command.ExecuteNonQuery()), static open => With(open, "", static command => command.ExecuteScalar()), static open => With(open, " -- nothing", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT 1 WHERE 0", static command => command.ExecuteScalar()), static open => With(open, "SELECT NULL", static command => command.ExecuteScalar())];
+                }), static open => With(open, "SELECT 1", static command => command.CommandType = CommandType.StoredProcedure), static open => With(open, "SELEC 1", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT " + "* FROM " + "missing", static command => command.ExecuteNonQuery()), static open => With(open, "", static command => command.ExecuteScalar()), static open => With(open, " -- " + "nothing", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT " + "1 " + "WHERE 0", static command => command.ExecuteScalar()), static open => With(open, "SELECT " + "NULL", static command => command.ExecuteScalar())];
 
         foreach (Func<DbConnection, object?> misuse in misuses)
         {

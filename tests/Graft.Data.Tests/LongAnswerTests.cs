@@ -110,7 +110,7 @@ public sealed class PagedResultTests(SharedServer server)
         Exception lost = await Assert.ThrowsAsync<UnknownOutcomeException>(() => part.Rest!.TakeAsync(cancellation));
 
         Assert.False(FailureMap.Of(lost).IsTransient);
-        Assert.Contains("It has taken effect", FailureMap.Of(lost).Message, StringComparison.Ordinal);
+        Assert.Contains("The write was applied", FailureMap.Of(lost).Message, StringComparison.Ordinal);
         await part.Rest!.DisposeAsync();
 
         static async IAsyncEnumerable<SqlAnswer> LosingAsync()

@@ -151,7 +151,7 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
             ]
         );
         _processes[machine] = process;
-        await process.ReadAllAsync(["listens on ", "Now listening on: "], cancellation);
+        await process.ReadAllAsync(["is listening on ", "Now listening on: "], cancellation);
 
         // Drain the output, or the process eventually blocks on a full pipe.
         _output.Add(process.AssertEndedAsync(137, CancellationToken.None));

@@ -59,18 +59,18 @@ public sealed class BucketTests : IAsyncDisposable
     public async Task A_missing_bucket_and_bad_credentials_are_reported()
     {
         using BucketStore noBucket = await OpenAsync("none");
-        await FailAsync(noBucket, ArchiveError.Away, "has no bucket 'none'", writes: false);
+        await FailAsync(noBucket, ArchiveError.Away, "has no bucket named 'none'", writes: false);
 
         if (_server!.WhySimple is null)
         {
             _environment["AWS_SECRET_ACCESS_KEY"] = "another";
             using BucketStore wrong = await OpenAsync("acme");
-            await FailAsync(wrong, ArchiveError.Refused, "doesn't know these credentials");
+            await FailAsync(wrong, ArchiveError.Refused, "rejected the credentials as invalid or expired");
         }
 
         _environment["AWS_ACCESS_KEY_ID"] = "another";
         using BucketStore unknown = await OpenAsync("acme");
-        await FailAsync(unknown, ArchiveError.Refused, "doesn't know these credentials");
+        await FailAsync(unknown, ArchiveError.Refused, "rejected the credentials as invalid or expired");
 
         _environment.Remove("AWS_ACCESS_KEY_ID");
         using BucketStore missing = await OpenAsync("acme");
@@ -84,7 +84,7 @@ public sealed class BucketTests : IAsyncDisposable
         await _server!.DisposeAsync();
         _server = null;
 
-        await FailAsync(store, ArchiveError.Away, "can't be reached");
+        await FailAsync(store, ArchiveError.Away, "is unreachable");
     }
 
     // For a write to a missing bucket, SeaweedFS only reports that access is forbidden.

@@ -148,19 +148,19 @@ public sealed class CommandTests : IAsyncDisposable
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "is a program, not SQLite",
+            "is an external program, not SQLite",
             (await _nodes.ExpectAsync(6, ["sql", "SELECT 1", .. peer])).Error,
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "state machine is a program",
+            "state machine is an external program",
             (await _nodes.ExpectAsync(6, ["start", "127.0.0.1:0", "--data", "n2", .. peer])).Error,
             StringComparison.Ordinal
         );
 
         await _nodes[0].StopAsync(_nodes.Bound);
         Assert.Contains(
-            "it was",
+            "the node last ran with",
             (
                 await _nodes.ExpectAsync(6, "start", _nodes.Addresses[0], "--data", "n1", "-c", _nodes.Addresses[0])
             ).Error,
@@ -183,19 +183,19 @@ public sealed class CommandTests : IAsyncDisposable
 
             await _nodes.StartAsync(_nodes.Addresses[0], "n1", ["--config", _nodes.PathOf("node.yml"), .. peer]);
             Assert.Contains(
-                "state machine is a program",
+                "state machine is an external program",
                 await early.AssertEndedAsync(6, _nodes.Bound),
                 StringComparison.Ordinal
             );
         }
 
         Assert.Contains(
-            "there is no program",
+            "program './nowhere' not found",
             (await _nodes.ExpectAsync(2, "start", "--fsm", "./nowhere")).Error,
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "can't be executed",
+            "is not executable",
             (await _nodes.ExpectAsync(2, "start", "--fsm", "./node.yml")).Error,
             StringComparison.Ordinal
         );
@@ -264,7 +264,8 @@ public sealed class CommandTests : IAsyncDisposable
         Prerequisite.RequireProgram("script");
         await _nodes.StartAsync(1);
         string command =
-            $"exec env GRAFT_HISTORY={_nodes.PathOf("history")} GRAFT_PAGER='sed s/^/paged:/' EDITOR='sed -i s/7/9/' TERM=xterm dotnet {GraftCommand.Program} sql -c {_nodes.Addresses[0]}";
+            $"exec env GRAFT_HISTORY={_nodes.PathOf("history")} GRAFT_PAGER='sed s/^/paged:/' EDITOR='sed -i "
+            + $"s/7/9/' TERM=xterm dotnet {GraftCommand.Program} sql -c {_nodes.Addresses[0]}";
         using Process shell = Process.Start(
             new ProcessStartInfo("/usr/bin/script", ["-qec", command, "/dev/null"])
             {
@@ -283,9 +284,9 @@ public sealed class CommandTests : IAsyncDisposable
             await TypeAsync(shell, "\e[200~INSERT INTO t\nVALUES (7), -- a comment\n(8);\e[201~", "(8);");
             await TypeAsync(shell, "\r", "2 rows changed");
             await TypeAsync(shell, "", "graft> ");
-            await TypeAsync(shell, "DELETE FROM t;\r", "has no WHERE and would change every row.");
+            await TypeAsync(shell, "DELETE FROM t;\r", "has no WHERE clause and would change every row.");
             await TypeAsync(shell, "", "[y/N] ");
-            await TypeAsync(shell, "n", "not run");
+            await TypeAsync(shell, "n", "statement canceled");
             await TypeAsync(shell, "", "graft> ");
             await TypeAsync(shell, "SELECT 'is ' || sum(x) AS s FROM t;\r", "is 15");
             await TypeAsync(shell, "", "graft> ");
@@ -304,7 +305,7 @@ public sealed class CommandTests : IAsyncDisposable
             await TypeAsync(shell, "", "graft> ");
 
             // Ctrl+C stops the streaming command, but not the shell.
-            await TypeAsync(shell, ".events\r", "listening to ");
+            await TypeAsync(shell, ".events\r", "connected to ");
             await TypeAsync(shell, "\u0003", "graft> ");
             await shell.StandardInput.WriteAsync("\u0004".AsMemory(), _nodes.Bound);
             await shell.StandardInput.FlushAsync(_nodes.Bound);

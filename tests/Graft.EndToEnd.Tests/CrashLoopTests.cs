@@ -52,7 +52,7 @@ public sealed class CrashLoopTests
                 {
                     held++;
                     entry = ulong.Parse(
-                        refused.Text.Split(" from entry ")[1].Split(' ')[0],
+                        refused.Text.Split(" at entry ")[1].Split('.')[0],
                         CultureInfo.InvariantCulture
                     );
                 }

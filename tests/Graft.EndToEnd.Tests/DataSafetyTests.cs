@@ -36,7 +36,7 @@ public sealed class DataSafetyTests : IAsyncDisposable
         string dump = (await _nodes.ExpectAsync(0, ["dump", .. peer])).Out;
         Assert.Contains("INSERT INTO \"t\"(rowid,\"x\") VALUES(1,'it''s');", dump, StringComparison.Ordinal);
         Assert.Contains(
-            "no table 'u'",
+            "no such table: 'u'",
             (await _nodes.ExpectAsync(6, ["dump", "u", .. peer])).Error,
             StringComparison.Ordinal
         );
@@ -72,16 +72,19 @@ public sealed class DataSafetyTests : IAsyncDisposable
             0,
             [
                 "command",
-                "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(a REFERENCES a(id) ON DELETE CASCADE); INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)",
+                "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(a REFERENCES a(id) ON DELETE CASCADE); "
+                    + "INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)",
                 .. peer,
             ]
         );
         const string Rebuild =
-            "PRAGMA foreign_keys=OFF;\nBEGIN;\nCREATE TABLE a_new(id INTEGER PRIMARY KEY);\nINSERT INTO a_new SELECT id FROM a;\nDROP TABLE a;\nALTER TABLE a_new RENAME TO a;\nCOMMIT;\n";
+            "PRAGMA foreign_keys=OFF;\nBEGIN;\nCREATE TABLE a_new(id INTEGER PRIMARY KEY);\nINSERT INTO a_new "
+            + "SELECT id FROM a;\nDROP TABLE a;\nALTER TABLE a_new RENAME TO a;\nCOMMIT;\n";
         await File.WriteAllTextAsync(_nodes.PathOf("small.sql"), Rebuild, _nodes.Bound);
         await File.WriteAllTextAsync(
             _nodes.PathOf("large.sql"),
-            $"{Rebuild}CREATE TABLE c(x);\n{string.Concat(Enumerable.Repeat($"INSERT INTO c VALUES('{new string('x', 1000)}');\n", 1200))}",
+            $"{Rebuild}CREATE TABLE c(x);\n"
+                + $"{string.Concat(Enumerable.Repeat($"INSERT INTO c VALUES('{new string('x', 1000)}');\n", 1200))}",
             _nodes.Bound
         );
 

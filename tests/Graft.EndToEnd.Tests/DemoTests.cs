@@ -21,12 +21,12 @@ public sealed class DemoTests : IAsyncDisposable
 
         await _demo.TypeAsync("k", Bound);
         string crashed = await _demo.ReadAsync("you crashed ", Bound);
-        await _demo.ReadAsync(" leads (term ", Bound);
+        await _demo.ReadAsync(" is the leader (term ", Bound);
         await _demo.TypeAsync("h", Bound);
         await _demo.ReadAsync($"{crashed} is back and has caught up", Bound);
         await _demo.TypeAsync("q", Bound);
 
-        Assert.Contains("Data removed", await _demo.AssertEndedAsync(0, Bound), StringComparison.Ordinal);
+        Assert.Contains("Data deleted", await _demo.AssertEndedAsync(0, Bound), StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_root));
     }
 
@@ -58,7 +58,7 @@ public sealed class DemoTests : IAsyncDisposable
         await _demo.DisposeAsync();
 
         _demo = Start("demo", "--port", "0", "--nodes", "1", "--no-input", "--seconds", "0.5", "--data", data);
-        await _demo.ReadAsync("The data of the last time is still there", Bound);
+        await _demo.ReadAsync("Using the data from the previous run", Bound);
         await _demo.AssertEndedAsync(0, Bound);
     }
 

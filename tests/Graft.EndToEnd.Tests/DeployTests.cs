@@ -36,9 +36,9 @@ public sealed class DeployTests : IDisposable
             )
         );
         _session.Type(
-            new PageCommand("graft bootstrap -q", "127.0.0.1:8080 belongs to cluster c5dee98f0e06c20d4 now\n")
+            new PageCommand("graft bootstrap -q", "127.0.0.1:8080 is now a member of cluster c5dee98f0e06c20d4\n")
         );
-        _session.Type(new PageCommand("graft status --check", "OK 1/1 voter up, can lose 0\n"));
+        _session.Type(new PageCommand("graft status --check", "OK 1/1 voter up, tolerates 0 failures\n"));
         await _session.AssertAsync(_bound.Token);
     }
 

@@ -17,7 +17,7 @@ public sealed class DiagnosisTests : IAsyncDisposable
         string[] peer = ["-c", _nodes.Addresses[0]];
         await _nodes.ExpectAsync(0, ["command", "CREATE TABLE t(x); INSERT INTO t VALUES ('looked for')", .. peer]);
         GraftCommand well = await _nodes.ExpectAsync(0, ["doctor", "--strict", "--backup-age", "off", .. peer]);
-        Assert.Contains("3 of 3 voters up; the cluster can lose 1", well.Out, StringComparison.Ordinal);
+        Assert.Contains("3 of 3 voters up; the cluster tolerates 1 failure", well.Out, StringComparison.Ordinal);
         Assert.EndsWith("0 warnings, 0 failures\n", well.Out, StringComparison.Ordinal);
 
         await _nodes[2].KillAsync();
@@ -85,7 +85,7 @@ public sealed class DiagnosisTests : IAsyncDisposable
 
         // A busy machine may cause a slow fsync warning.
         Assert.DoesNotContain(_nodes.Said.Split('\n'), static line =>
-            line.Contains(" warn ", StringComparison.Ordinal) && !line.Contains("flush", StringComparison.Ordinal)
+            line.Contains(" warn ", StringComparison.Ordinal) && !line.Contains("slow fsync", StringComparison.Ordinal)
         );
     }
 }

@@ -58,11 +58,11 @@ public sealed class EmergencyTests
         await machines.LoseDiskAsync(2);
         await machines.TypeAsync(2, "systemctl start graft");
 
-        string status = await machines.UntilAsync(0, lines[0], says: "3/4 voters up, can lose 0");
+        string status = await machines.UntilAsync(0, lines[0], says: "3/4 voters up, tolerates 0 failures");
         string remove = status[status.IndexOf("graft member remove n", StringComparison.Ordinal)..].Trim();
         await machines.TypeAsync(0, remove);
 
-        await machines.UntilAsync(0, "graft status --check", says: "3/3 voters up, can lose 1");
+        await machines.UntilAsync(0, "graft status --check", says: "3/3 voters up, tolerates 1 failure");
         await machines.TypeAsync(0, lines[^1]);
         await machines.UntilAsync(0, "graft status --check", says: "2/2 voters up");
     }

@@ -41,7 +41,7 @@ public sealed class ExampleTests : IAsyncDisposable
                         : word
                 )
             );
-            string address = (await counter.ReadAsync("listens on ", Bound)).TrimEnd('.');
+            string address = (await counter.ReadAsync("is listening on ", Bound)).TrimEnd('.');
             founder = _examples.Count == 1 ? address : founder;
         }
 
@@ -234,7 +234,7 @@ public sealed class ExampleTests : IAsyncDisposable
             ("RAFT_TIMEOUT_MS", "soon")
         );
 
-        Assert.Equal("RAFT_TIMEOUT_MS: 'soon' is no whole number.", await tracker.AssertEndedAsync(1, Bound));
+        Assert.Equal("RAFT_TIMEOUT_MS must be an integer, but was 'soon'.", await tracker.AssertEndedAsync(1, Bound));
     }
 
     public async ValueTask DisposeAsync()

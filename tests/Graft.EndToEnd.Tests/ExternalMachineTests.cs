@@ -87,7 +87,7 @@ public sealed class ExternalMachineTests : IAsyncDisposable
             Assert.Equal("hello", await WriteAsync(node, "hello"));
             await Assert.ThrowsAnyAsync<GraftException>(() => WriteAsync(node, "die"));
             Assert.Contains(
-                "python3 has ended, and its state with it. Its standard error ends with: I was told to",
+                "python3 exited unexpectedly, and its state is lost. Its standard error ends with: I was told to",
                 node.Group().Halted!.Message,
                 StringComparison.Ordinal
             );
@@ -99,7 +99,11 @@ public sealed class ExternalMachineTests : IAsyncDisposable
 
         // The command is replayed in one batch with earlier ones, and no entry of that batch is known to be applied.
         Assert.InRange(again.Group().Halted!.Index.Value, 1UL, index);
-        Assert.Contains($" {index}. python3 has ended", again.Group().Halted!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $" {index}. python3 exited unexpectedly",
+            again.Group().Halted!.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -115,12 +119,12 @@ public sealed class ExternalMachineTests : IAsyncDisposable
         ExternalOptions hanging = Script("import time\ntime.sleep(60)");
         hanging.Timeout = TimeSpan.FromMilliseconds(300);
         Assert.Contains(
-            "didn't answer in 0.3 s",
+            "did not respond within 0.3 s",
             await WhyNotAsync(() => ExternalStateMachine.LongLived("python3", hanging)),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "took longer than 0.3 s and was killed",
+            "timed out after 0.3 s and was killed",
             await WhyNotAsync(() => ExternalStateMachine.Once("python3", hanging)),
             StringComparison.Ordinal
         );
@@ -128,7 +132,7 @@ public sealed class ExternalMachineTests : IAsyncDisposable
         ExternalOptions talking = Script("print('x' * 100000)");
         talking.OutputBytesMax = 1000;
         Assert.Contains(
-            "wrote more than 1000 bytes",
+            "its output exceeded the limit of 1000 bytes",
             await WhyNotAsync(() => ExternalStateMachine.Once("python3", talking)),
             StringComparison.Ordinal
         );

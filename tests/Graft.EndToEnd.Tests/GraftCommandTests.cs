@@ -71,7 +71,7 @@ public sealed class GraftCommandTests : IAsyncDisposable
         string data = Path.Join(_root, "second");
 
         GraftCommand taken = await ExpectAsync(1, "start", _addresses[0], "--bootstrap", "--data", data);
-        Assert.Contains("the node didn't start", taken.Error, StringComparison.Ordinal);
+        Assert.Contains("the node failed to start", taken.Error, StringComparison.Ordinal);
 
         await _nodes[0].StopAsync(Bound);
         GraftCommand nobody = await ExpectAsync(3, "query", "SELECT 1", "-c", _addresses[0], "--timeout", "500ms");
@@ -87,17 +87,19 @@ public sealed class GraftCommandTests : IAsyncDisposable
         );
         string data = Path.Join(_root, "foreign");
         string start =
-            $"setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/nonexistent GRAFT_CONFIG=none dotnet '{GraftCommand.Program}' start 127.0.0.1:0 --data '{data}'";
+            "setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/nonexistent GRAFT_CONFIG=none dotnet "
+            + $"'{GraftCommand.Program}' start 127.0.0.1:0 --data '{data}'";
 
         using var session = new PageSession();
 
         string said = await session.RunAsync(
             "bash",
-            $"cd /; chmod 755 '{_root}'; mkdir -m 700 '{data}'; : >'{data}/identity'; {start} 2>&1; echo code $?; chmod 755 '{data}'; chmod 600 '{data}/identity'; {start} 2>&1; echo code $?",
+            $"cd /; chmod 755 '{_root}'; mkdir -m 700 '{data}'; : >'{data}/identity'; {start} 2>&1; echo code $?; "
+                + $"chmod 755 '{data}'; chmod 600 '{data}/identity'; {start} 2>&1; echo code $?",
             Bound
         );
 
-        Assert.Equal(2, said.Split("a node has to run as the user who owns its data").Length - 1);
+        Assert.Equal(2, said.Split("a node must run as the user that owns its data directory").Length - 1);
         Assert.Equal(2, said.Split("code 6\n").Length - 1);
         Assert.DoesNotContain("   at ", said, StringComparison.Ordinal);
     }
@@ -134,7 +136,8 @@ public sealed class GraftCommandTests : IAsyncDisposable
         GraftCommand ended = await GraftCommand.RunAsync(input, typed, Bound);
         Assert.True(
             ended.Code == code,
-            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{string.Join('\n', _nodes.Select(node => node.Said))}"
+            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n"
+                + $"{string.Join('\n', _nodes.Select(node => node.Said))}"
         );
         return ended;
     }

@@ -24,20 +24,20 @@ public sealed class HistoryFileTests
     public void A_file_without_calls_is_refused() => Assert.Throws<FormatException>(() => HistoryFile.Read([""]));
 
     [Theory]
-    [InlineData(Read, "\"read\"", "\"get\"", "the kind is 'get'")]
-    [InlineData(Read, "\"read\"", "\"items\"", "items is for a list, but 'r' is a register")]
-    [InlineData(Read, "\"ok\"", "\"OK\"", "the outcome is 'OK'")]
+    [InlineData(Read, "\"read\"", "\"get\"", "unknown kind 'get'")]
+    [InlineData(Read, "\"read\"", "\"items\"", "items requires a list, but 'r' is a register")]
+    [InlineData(Read, "\"ok\"", "\"OK\"", "unknown outcome 'OK'")]
     [InlineData(Read, "\"end\":4,", "", "the field end is missing")]
-    [InlineData(Read, "\"end\":4", "\"end\":2", "the call ends before it begins")]
+    [InlineData(Read, "\"end\":4", "\"end\":2", "the operation ends before it begins")]
     [InlineData(Read, "[1]", "[8,9]", "the result of read has 2 numbers")]
     [InlineData(Read, "[1]", "1", "$.result has the wrong type")]
     [InlineData(Read, "\"r\"", "null", "$.key has the wrong type")]
-    [InlineData(Read, "[1]}", "[", "it isn't complete JSON")]
+    [InlineData(Read, "[1]}", "[", "the line is not valid JSON")]
     [InlineData(Read, Read, "null", "expected a JSON object")]
-    [InlineData(Write, "\"value\":1,", "", "write needs a value")]
-    [InlineData(Write, "\"value\":1", "\"value\":0", "the value 0 stands for")]
-    [InlineData(Write, "\"a\"", "\"b\"", "1 was written to 'r' before")]
-    [InlineData(Write, "\"write\",\"key\":\"r\"", "\"take\",\"key\":\"l\"", "take needs a result")]
+    [InlineData(Write, "\"value\":1,", "", "write requires a value")]
+    [InlineData(Write, "\"value\":1", "\"value\":0", "the value 0 is reserved for")]
+    [InlineData(Write, "\"a\"", "\"b\"", "1 was already written to 'r'")]
+    [InlineData(Write, "\"write\",\"key\":\"r\"", "\"take\",\"key\":\"l\"", "take requires a result")]
     public void A_wrong_line_is_refused_with_its_number(string line, string right, string wrong, string said)
     {
         string[] lines = [Write, line.Replace(right, wrong, StringComparison.Ordinal)];

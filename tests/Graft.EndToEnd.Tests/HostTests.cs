@@ -17,20 +17,20 @@ public sealed class HostTests : IAsyncDisposable
         "Counter",
         "--Graft:Listen",
         "127.0.0.1:0",
-        "DataDirectory: the directory for log and snapshots is required."
+        "DataDirectory must be set to the directory for the log and snapshots."
     )]
     [InlineData("Counter", "--Graft:DataDirektory", "data", "Did you mean DataDirectory?")]
     [InlineData(
         "KeyValue",
         "--Graft:Listen",
         "127.0.0.1:0",
-        "DataDirectory: the directory for log and snapshots is required."
+        "DataDirectory must be set to the directory for the log and snapshots."
     )]
     public async Task Invalid_options_exit_with_1(string example, string option, string value, string sentence)
     {
         string said = await EndsAsync(example, 1, option, value, "--urls", "http://127.0.0.1:0");
 
-        Assert.Contains($"The node can't start. ", said, StringComparison.Ordinal);
+        Assert.Contains("The node failed to start. ", said, StringComparison.Ordinal);
         Assert.Contains(sentence, said, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", said, StringComparison.Ordinal);
         Assert.InRange(
@@ -56,7 +56,7 @@ public sealed class HostTests : IAsyncDisposable
         );
 
         Assert.Contains(
-            $"The node can't start. Can't listen on {holder.LocalEndpoint}",
+            $"The node failed to start. Can't listen on {holder.LocalEndpoint}",
             said,
             StringComparison.Ordinal
         );
@@ -86,13 +86,13 @@ public sealed class HostTests : IAsyncDisposable
             ]
         );
         await _process.ReadAllAsync(
-            ["Nobody of the cluster to join has answered yet", "Application started"],
+            ["No node of the cluster to join has responded yet", "Application started"],
             _bound.Token
         );
 
         await _process.StopAsync(_bound.Token);
 
-        Assert.Contains("The node was stopped before it was up.", _process.Said, StringComparison.Ordinal);
+        Assert.Contains("The node was stopped before startup completed.", _process.Said, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", _process.Said, StringComparison.Ordinal);
     }
 

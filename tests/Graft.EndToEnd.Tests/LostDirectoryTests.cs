@@ -20,13 +20,14 @@ public sealed class LostDirectoryTests
         Directory.Delete(nodes.PathOf("n1"), recursive: true);
 
         Task alone = nodes.StartAsync(nodes.Addresses[0], "n1", "-c", nodes.Addresses[0]);
-        string refusal = $"No cluster is founded here: {nodes.Addresses[0]} belongs to a member of cluster {cluster}";
-        while (!nodes[3].Said.Contains(refusal, StringComparison.Ordinal))
+        string reason = $"{nodes.Addresses[0]} belongs to a member of cluster {cluster}";
+        while (!nodes[3].Said.Contains(reason, StringComparison.Ordinal))
         {
             Assert.False(alone.IsCompleted, nodes.Said);
             await Task.Delay(20, nodes.Bound);
         }
 
+        Assert.Contains("Not bootstrapping a new cluster: ", nodes[3].Said, StringComparison.Ordinal);
         await Task.WhenAll(alone, nodes.RestartAsync(1), nodes.RestartAsync(2));
         Assert.Equal([cluster, cluster], [await FindClusterAsync(nodes, 0), await FindClusterAsync(nodes, 1)]);
     }
@@ -47,13 +48,16 @@ public sealed class LostDirectoryTests
             {
                 status = await nodes.ExpectAsync(0, "status", "-c", address);
             } while (
-                !status.Out.Contains("next: another cluster has an address of this one", StringComparison.Ordinal)
+                !status.Out.Contains(
+                    "next: another cluster is using one of this cluster's addresses",
+                    StringComparison.Ordinal
+                )
             );
         }
 
         string[] doctor = ["doctor", "-c", nodes.Addresses[0]];
         GraftCommand found = await GraftCommand.RunAsync("", doctor, nodes.Bound, nodes.Root);
-        Assert.Matches(@"looks\s+for\s+it\s+there", found.Out);
+        Assert.Matches(@"trying\s+to\s+connect\s+to\s+that\s+member\s+there", found.Out);
     }
 
     [Fact]
@@ -68,7 +72,7 @@ public sealed class LostDirectoryTests
 
         await nodes[2].ExpectAsync($"{nodes.Addresses[1]} belongs to cluster", nodes.Bound);
         GraftCommand status = await nodes.UntilAsync(0, "status", "-c", nodes.Addresses[0]);
-        Assert.Contains("was told to join another cluster", status.Out, StringComparison.Ordinal);
+        Assert.Contains("is configured to join another cluster", status.Out, StringComparison.Ordinal);
     }
 
     private static async Task<string> FindClusterAsync(GraftNodes nodes, int at) =>

@@ -55,7 +55,7 @@ public sealed class NativeAotTests : IAsyncDisposable
         string field = await first.Process.SayAsync("field", Bound);
         Assert.Contains("Field is a field", field, StringComparison.Ordinal);
         string readOnly = await first.Process.SayAsync("read-only", Bound);
-        Assert.Contains("ReadOnly is written and not read again", readOnly, StringComparison.Ordinal);
+        Assert.Contains("ReadOnly has no public setter", readOnly, StringComparison.Ordinal);
 
         await using var client = new GraftClient(new ClientOptions { Seeds = [NodeAddress.Parse(third.Address)] });
         Assert.Equal(6, await client.AskAsync<Times, long>(new Times(2), cancellation: Bound));

@@ -45,7 +45,7 @@ public sealed class ShellTransactionTests : IAsyncDisposable
                 + $"{Imported} kept in 1 request\nLAST\n   1\n",
             run.Out
         );
-        Assert.Contains("a transaction has begun", run.Error, StringComparison.Ordinal);
+        Assert.Contains("this command can't run inside a transaction", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -76,8 +76,8 @@ public sealed class ShellTransactionTests : IAsyncDisposable
 
         Assert.Equal("N\n0\n   N\n2000\n", run.Out);
         Assert.Contains("line 4: UNIQUE constraint failed: t.x", run.Error, StringComparison.Ordinal);
-        Assert.Contains("the transaction has 0 rows of the file", run.Error, StringComparison.Ordinal);
-        Assert.Contains("the transaction has 2,000 rows of the file", run.Error, StringComparison.Ordinal);
+        Assert.Contains("the open transaction contains 0 rows from the file", run.Error, StringComparison.Ordinal);
+        Assert.Contains("the open transaction contains 2,000 rows from the file", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class ShellTransactionTests : IAsyncDisposable
         );
 
         Assert.Equal("A\n1\nC\n3\n", run.Out);
-        Assert.Contains("the transaction can't be reached", run.Error, StringComparison.Ordinal);
+        Assert.Contains("the node that holds the transaction is unreachable", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("lead", run.Error, StringComparison.Ordinal);
     }
 

@@ -11,7 +11,7 @@ internal sealed class WebExample(ExampleProcess process, string node, HttpClient
     /// <summary>Waits until both the node and the web server are listening.</summary>
     internal static async Task<WebExample> ServeAsync(ExampleProcess process, CancellationToken cancellation)
     {
-        string[] said = await process.ReadAllAsync(["listens on ", "Now listening on: "], cancellation);
+        string[] said = await process.ReadAllAsync(["is listening on ", "Now listening on: "], cancellation);
         return new WebExample(process, said[0].TrimEnd('.'), new HttpClient { BaseAddress = new Uri(said[1]) });
     }
 

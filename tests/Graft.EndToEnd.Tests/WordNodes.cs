@@ -61,7 +61,7 @@ internal sealed class WordNodes : IAsyncDisposable
             ]
         );
         _processes.Add(process);
-        string[] said = await process.ReadAllAsync(["listens on ", "Now listening on: "], cancellation);
+        string[] said = await process.ReadAllAsync(["is listening on ", "Now listening on: "], cancellation);
         Addresses.Add(said[0].TrimEnd('.'));
         Served.Add(new Uri(said[1]));
     }

@@ -42,10 +42,10 @@ test('Rows become a new table, or go to one that has their columns', () => {
   assert.deepEqual(insert.parameters, ['[[9007199254740993,"x",1.5]]']);
   assert.match(added.sql, /^INSERT INTO Sale\(ID, /);
   assert.deepEqual(added.parameters, ['[["9007199254740993","x",1.5]]']);
-  assert.throws(() => storeSheet(readSheet('color\nred\n'), 'sale', table), /has no column color/);
+  assert.throws(() => storeSheet(readSheet('color\nred\n'), 'sale', table), /has no writable column named color/);
 });
 
 test('A row with more fields than names is refused with its number', () => {
-  assert.throws(() => readSheet('a,b\n1,2\n1,2,3\n'), /Row 2 has 3 fields, and the first line names 2/);
+  assert.throws(() => readSheet('a,b\n1,2\n1,2,3\n'), /Row 2 has 3 fields, but the header has only 2/);
   assert.throws(() => readSheet('a,b\n'), /at least one row/);
 });

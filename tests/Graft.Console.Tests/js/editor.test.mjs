@@ -167,15 +167,15 @@ test('Rows are read line by line, and no more than are wanted', async () => {
 
   assert.deepEqual(all, { columns: ['a'], rows: [['é'], [{ $blob: 'AA==' }], [3]], hasMore: false, error: null });
   assert.deepEqual([two.rows.length, two.hasMore], [2, true]);
-  assert.match(broken.error, /cut off/);
+  assert.match(broken.error, /Incomplete response/);
 });
 
 test("A statement that loses much is told from one that doesn't", () => {
   const danger = sql => dangerOf(split(sql)[0]);
 
-  assert.match(danger('DELETE FROM "my table"'), /all rows of my table/);
-  assert.match(danger('UPDATE a SET b = 1'), /all rows of a/);
-  assert.match(danger('DROP TABLE IF EXISTS a'), /table a with all its rows/);
+  assert.match(danger('DELETE FROM "my table"'), /all rows in my table/);
+  assert.match(danger('UPDATE a SET b = 1'), /all rows in a/);
+  assert.match(danger('DROP TABLE IF EXISTS a'), /table a and all its rows/);
   assert.equal(danger('DELETE FROM a WHERE b = 1'), null);
   assert.equal(danger('INSERT INTO a VALUES (1)'), null);
 });

@@ -26,7 +26,7 @@ test('A database is known by its head, also when it is packed', async () => {
 
 test('A packed file that comes to more than there is room for is refused', async () => {
   const packed = new Blob([gzipSync(database())]);
-  assert.match((await unpack(packed, 'shop.db.gz', 8000)).why, /comes to more than/);
+  assert.match((await unpack(packed, 'shop.db.gz', 8000)).why, /decompresses to more than/);
   assert.equal((await unpack(packed, 'shop.db.gz', 8192)).kind, 'database');
 });
 
@@ -49,9 +49,9 @@ test('SQL is known by its first word', async () => {
 test('A file that is nothing of both is refused with what it is, and what helps', async () => {
   const cases = [
     ['', /is empty/],
-    [database().subarray(0, 5000), /cut off: it has 4\.9 KB of 8 KB/],
-    [database().subarray(0, 50), /cut off/],
-    [gzipSync(database()).subarray(0, 30), /cut off or damaged/],
+    [database().subarray(0, 5000), /truncated: expected 8 KB, but found 4\.9 KB/],
+    [database().subarray(0, 50), /truncated/],
+    [gzipSync(database()).subarray(0, 30), /truncated or corrupt/],
     [Buffer.from('377f0682002de218', 'hex'), /journal/],
     [Buffer.from('504b0304140000', 'hex'), /ZIP/],
     [Buffer.from('fd377a585a000004', 'hex'), /compressed with xz/],

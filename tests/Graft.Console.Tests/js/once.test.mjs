@@ -50,6 +50,6 @@ test('If no node tells what became of a write, the user is told to look', async 
   const { results } = await run([failure(0), failure(0), failure(0), failure(0), failure(0)]);
   const expired = await run([failure(0), failure(409)]);
 
-  assert.match(results[0], /may have taken effect/);
-  assert.match(expired.results[0], /may have taken effect/);
+  assert.match(results[0], /may still have been applied/);
+  assert.match(expired.results[0], /may still have been applied/);
 });

@@ -163,7 +163,7 @@ test('A refused restore says why', () => {
 
 test('Of a damaged file one hears how to rescue what is left, and no list of pages', () => {
   const failure = 'the database is damaged: *** in database main *** Tree 2 page 2 cell 248: invalid page number 7';
-  assert.match(explain(failure, 'shop.db'), /^shop\.db is damaged.*sqlite3 shop\.db \.recover > rescued\.sql$/);
+  assert.match(explain(failure, 'shop.db'), /^shop\.db is corrupt.*sqlite3 shop\.db \.recover > rescued\.sql$/);
   assert.equal(explain('no such table: y', 'shop.sql'), 'no such table: y');
 });
 

@@ -54,8 +54,8 @@ test('Rows that are deleted with others are counted, and come back behind those 
   const reach = await reachOf(tables[2], one, tables, read);
 
   assert.deepEqual(sentencesOf(reach), [
-    '4 rows will be deleted: 1 row of shop, 1 row of visit, 2 rows of note.',
-    '1 row of friend will no longer refer to what is deleted.',
+    '4 rows will be deleted: 1 row in shop, 1 row in visit, 2 rows in note.',
+    '1 row in friend will no longer reference the deleted data.',
   ]);
   assert.deepEqual(
     undoOf(reach).map(change => change.text.replaceAll('\n', ' ')),
@@ -92,7 +92,7 @@ test('A row that others need is not said to be deleted without them', async () =
   const reach = await reachOf(tables[0], one, tables, given({ rent: [[3, 1]] }));
 
   assert.deepEqual(sentencesOf(reach), [
-    '1 row of rent still refers to what would be deleted. Delete or change it first.',
+    '1 row in rent still references the data to be deleted. Delete or update that row first.',
   ]);
 });
 

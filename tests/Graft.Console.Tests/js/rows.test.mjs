@@ -83,8 +83,8 @@ test("A key that may be NULL isn't trusted", () => {
 });
 
 test("Rows that can't be told apart aren't changed, and the reason is said", () => {
-  assert.match(whyNotEditable(table([column('rowid'), column('_ROWID_'), column('oid')])), /no key/);
-  assert.match(whyNotEditable(table([column('a')], { type: 'view' })), /view/);
+  assert.match(whyNotEditable(table([column('rowid'), column('_ROWID_'), column('oid')])), /no usable primary key/);
+  assert.match(whyNotEditable(table([column('a')], { type: 'view' })), /Views can't be edited/);
   assert.equal(whyNotEditable(customer), null);
 });
 

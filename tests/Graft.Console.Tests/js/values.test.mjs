@@ -80,7 +80,7 @@ test('A text becomes the kind that its column prefers', () => {
 });
 
 test('A text in a column for numbers is pointed out, with the number that was meant', () => {
-  assert.match(String(whyOddText('12,50', 'DECIMAL(10,2)')), /stored as text\. Write 12\.50 for a number\.$/);
+  assert.match(String(whyOddText('12,50', 'DECIMAL(10,2)')), /stored as text\. To store a number, enter 12\.50\.$/);
   assert.match(String(whyOddText('five', 'INTEGER')), /stored as text\.$/);
   assert.equal(whyOddText('12,50', 'VARCHAR(20)'), undefined);
   assert.equal(whyOddText('2026-01-02', 'DATE'), undefined);

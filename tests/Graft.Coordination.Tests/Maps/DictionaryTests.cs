@@ -120,12 +120,12 @@ public sealed class DictionaryTests
                 hidden.SetAsync("a", new Hidden { Count = 1 }),
                 "Hidden.Count is a field"
             );
-            await IsRefusedAsync<ArgumentException>(texts.SetAsync(new string('k', 1025), ""), "this one has 1025");
+            await IsRefusedAsync<ArgumentException>(texts.SetAsync(new string('k', 1025), ""), "' has 1025.");
             await IsRefusedAsync<RejectedException>(
                 texts.SetAsync("a", new string('x', 2 << 20)),
-                "raise CommandBytesMax"
+                "increase CommandBytesMax"
             );
-            await IsRefusedAsync<RejectedException>(small.SetAsync("b", ""), "raise EntriesMax");
+            await IsRefusedAsync<RejectedException>(small.SetAsync("b", ""), "increase EntriesMax");
             await IsRefusedAsync<ArgumentException>(texts.SetAsync("half \ud800", ""), "");
             await IsRefusedAsync<ArgumentException>(texts.SetAsync("", ""), "");
             Assert.Throws<ArgumentException>(() => group.OpenDictionary<string, string>("$cache"));
@@ -148,7 +148,11 @@ public sealed class DictionaryTests
             );
 
             Assert.Equal((new Offer(5, null), new Nothing()), (larger!.Value, smaller!.Value));
-            Assert.StartsWith("'tea' in 'prices' can't be read as Renamed.", refused.Message, StringComparison.Ordinal);
+            Assert.StartsWith(
+                "Failed to deserialize the value of 'tea' in 'prices' as Renamed.",
+                refused.Message,
+                StringComparison.Ordinal
+            );
             Assert.Contains("'amount'", refused.Message, StringComparison.Ordinal);
             Assert.Contains("'cents'", refused.Message, StringComparison.Ordinal);
         });

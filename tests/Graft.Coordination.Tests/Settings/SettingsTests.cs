@@ -79,7 +79,7 @@ public sealed class SettingsTests
         RejectedException refused = Assert.Throws<RejectedException>(() =>
             new ConfigurationBuilder().Add(Source(isOptional: false)).Build()
         );
-        Assert.Contains("Start its nodes first", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Start the nodes first", refused.Message, StringComparison.Ordinal);
         using var without = (ConfigurationRoot)new ConfigurationBuilder().Add(Source(isOptional: true)).Build();
         Assert.Null(without["a"]);
 

@@ -54,7 +54,7 @@ internal sealed class ModelProgram
         {
             try
             {
-                return failed.Message.Contains("It has taken effect", StringComparison.Ordinal)
+                return failed.Message.Contains("The write was applied, but", StringComparison.Ordinal)
                     || await connection.HasTakenEffectAsync(failed.UnknownWrite!.Value, CancellationToken.None);
             }
             catch (GraftSqlException later)
@@ -227,7 +227,7 @@ internal sealed class ModelProgram
             return false;
         }
         catch (InvalidOperationException lost)
-            when (lost.Message.Contains("it knows of none", StringComparison.Ordinal))
+            when (lost.Message.Contains("has no record of an inserted row", StringComparison.Ordinal))
         {
             // The node that ran the last transaction was lost.
             Note($"{call}\n    isn't known");

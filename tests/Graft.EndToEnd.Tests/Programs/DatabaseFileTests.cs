@@ -87,7 +87,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
         await RestartAsync(0, "a.db", "b.db", "c.db");
         await RestartAsync(1, "a.db", "b.db", "c.db");
-        while (!(await TypeAsync("doctor")).Contains($"waits for {_nodes[2]}", StringComparison.Ordinal))
+        while (!(await TypeAsync("doctor")).Contains($"Waiting for {_nodes[2]}", StringComparison.Ordinal))
         {
             await Task.Delay(200, _bound.Token);
         }
@@ -102,7 +102,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "graft run needs Linux on x64."
+            "graft run requires Linux on x64."
         );
         _bound.CancelAfter(TimeSpan.FromMinutes(5));
         _nodes = [.. Enumerable.Range(0, machines).Select(static _ => $"{PageSession.FindPort()}")];

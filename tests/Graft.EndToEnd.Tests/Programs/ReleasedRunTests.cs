@@ -28,7 +28,7 @@ public sealed class ReleasedRunTests
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "graft run needs Linux on x64."
+            "graft run requires Linux on x64."
         );
         Prerequisite.RequireProgram("python3");
         await using var directory = new GraftNodes();

@@ -29,7 +29,11 @@ internal sealed class GuestMember(Machine machine, ClusterCommands commands, Fin
             async () =>
             {
                 (int code, string output) = await commands.TypeAsync(cancellation, "stop", address);
-                bool isOut = code == 0 || (mayBeOut && output.Contains("is no member", StringComparison.Ordinal));
+                // The older CLI that --released runs says "is no member".
+                bool isUnknown =
+                    output.Contains("is not a member", StringComparison.Ordinal)
+                    || output.Contains("is no member", StringComparison.Ordinal);
+                bool isOut = code == 0 || (mayBeOut && isUnknown);
                 mayBeOut |= code == Unknown;
 
                 // On a slow disk the node may need a restart. A removed node exits, so ignore the result.
