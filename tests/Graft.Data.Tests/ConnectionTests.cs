@@ -102,52 +102,65 @@ public sealed class ConnectionTests(SharedServer server)
     {
         using SqliteConnection local = LocalSqlite.Open();
         using GraftConnection graft = server.Open();
-        Func<DbConnection, object?>[] misuses = [static open => With(open, "SELECT 1", static command =>
-                {
-                    using DbDataReader reader = command.ExecuteReader();
-                    return command.ExecuteScalar();
-                }), static open => With(open, "SELECT 1", static command =>
-                {
-                    using DbDataReader reader = command.ExecuteReader();
-                    command.CommandText = "SELECT 2";
-                    return null;
-                }), static open => With(open, "SELECT 1", static command =>
-                {
-                    using DbDataReader reader = command.ExecuteReader();
-                    return reader.GetInt64(0);
-                }), static open => With(open, "SELECT 1", static command =>
-                {
-                    DbDataReader reader = command.ExecuteReader();
-                    reader.Close();
-                    return reader.Read();
-                }), static open => With(open, "SELECT 1 AS a, 2 AS A", static command =>
-                {
-                    using DbDataReader reader = command.ExecuteReader();
-                    return (reader.GetOrdinal("a"), reader.GetOrdinal("A"));
-                }), static open => With(open, "SELECT 1 AS ab, 2 AS AB", static command =>
-                {
-                    using DbDataReader reader = command.ExecuteReader();
-                    return reader.GetOrdinal("aB");
-                }), static open => With(open, "SELECT 1", static command =>
-                {
-                    using DbTransaction transaction = command.Connection!.BeginTransaction();
-                    return command.ExecuteScalar();
-                }), static open => With(open, "SELECT 1", static command =>
-                {
-                    using DbTransaction transaction = command.Connection!.BeginTransaction();
-                    return command.Connection.BeginTransaction();
-                }), static open => With(open, "SELECT 1", static command =>
-                {
-                    DbTransaction transaction = command.Connection!.BeginTransaction();
-                    transaction.Commit();
-                    transaction.Commit();
-                    return null;
-                }), static open => With(open, "SELECT 1", static command => command.CommandType = CommandType.StoredProcedure), static open => With(open, "SELEC 1", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT " + "* FROM " + "missing", static command => command.ExecuteNonQuery()), static open => With(open, "", static command => command.ExecuteScalar()), static open => With(open, " -- " + "nothing", static command => command.ExecuteNonQuery()), static open => With(open, "SELECT " + "1 " + "WHERE 0", static command => command.ExecuteScalar()), static open => With(open, "SELECT " + "NULL", static command => command.ExecuteScalar())];
-
-        foreach (Func<DbConnection, object?> misuse in misuses)
+        Compare("SELECT 1", static command =>
         {
-            Assert.Equal(Outcome.Of(() => misuse(local)), Outcome.Of(() => misuse(graft)));
-        }
+            using DbDataReader reader = command.ExecuteReader();
+            return command.ExecuteScalar();
+        });
+        Compare("SELECT 1", static command =>
+        {
+            using DbDataReader reader = command.ExecuteReader();
+            command.CommandText = "SELECT 2";
+            return null;
+        });
+        Compare("SELECT 1", static command =>
+        {
+            using DbDataReader reader = command.ExecuteReader();
+            return reader.GetInt64(0);
+        });
+        Compare("SELECT 1", static command =>
+        {
+            DbDataReader reader = command.ExecuteReader();
+            reader.Close();
+            return reader.Read();
+        });
+        Compare("SELECT 1 AS a, 2 AS A", static command =>
+        {
+            using DbDataReader reader = command.ExecuteReader();
+            return (reader.GetOrdinal("a"), reader.GetOrdinal("A"));
+        });
+        Compare("SELECT 1 AS ab, 2 AS AB", static command =>
+        {
+            using DbDataReader reader = command.ExecuteReader();
+            return reader.GetOrdinal("aB");
+        });
+        Compare("SELECT 1", static command =>
+        {
+            using DbTransaction transaction = command.Connection!.BeginTransaction();
+            return command.ExecuteScalar();
+        });
+        Compare("SELECT 1", static command =>
+        {
+            using DbTransaction transaction = command.Connection!.BeginTransaction();
+            return command.Connection.BeginTransaction();
+        });
+        Compare("SELECT 1", static command =>
+        {
+            DbTransaction transaction = command.Connection!.BeginTransaction();
+            transaction.Commit();
+            transaction.Commit();
+            return null;
+        });
+        Compare("SELECT 1", static command => command.CommandType = CommandType.StoredProcedure);
+        Compare("SELEC 1", static command => command.ExecuteNonQuery());
+        Compare("SELECT * FROM missing", static command => command.ExecuteNonQuery());
+        Compare("", static command => command.ExecuteScalar());
+        Compare(" -- nothing", static command => command.ExecuteNonQuery());
+        Compare("SELECT 1 WHERE 0", static command => command.ExecuteScalar());
+        Compare("SELECT NULL", static command => command.ExecuteScalar());
+
+        void Compare(string sql, Func<DbCommand, object?> misuse) =>
+            Assert.Equal(Outcome.Of(() => With(local, sql, misuse)), Outcome.Of(() => With(graft, sql, misuse)));
     }
 
     [Fact]

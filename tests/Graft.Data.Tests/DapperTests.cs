@@ -46,7 +46,8 @@ public sealed class DapperTests(SharedServer server)
         Pet[] pets =
         [
             .. await connection.QueryAsync<Pet, Owner, Pet>(
-                "SELECT p.*, o.* FROM pet AS p JOIN owner AS o ON o.id = p.owner_id WHERE p.name IN @names ORDER BY p.id",
+                "SELECT p.*, o.* FROM pet AS p JOIN owner AS o ON o.id = p.owner_id WHERE p.name IN "
+                    + "@names ORDER BY p.id",
                 static (pet, owner) => pet with { Owner = owner },
                 new { names = new List<string> { "rex", "tom", "none" } }
             ),

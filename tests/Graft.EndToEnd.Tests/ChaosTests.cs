@@ -19,7 +19,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
     [Fact]
-    public async Task No_acknowledged_write_is_lost_and_none_is_done_twice_while_nodes_are_killed_stopped_and_suspended()
+    public async Task No_acknowledged_write_is_lost_or_duplicated_while_nodes_are_killed_stopped_and_suspended()
     {
         TimeSpan duration = Settings.ChaosDuration;
         var random = new SeededRandom(Settings.ChaosSeed);
@@ -72,7 +72,8 @@ public sealed class ChaosTests(ITestOutputHelper output)
         cluster.AssertAlive();
         output.WriteLine($"faults: {string.Join(", ", faults.Select(each => $"{each.Key} {each.Value}"))}");
         output.WriteLine(
-            $"acknowledged {clients.Sum(each => each.Account.Acknowledged)}, rejected {clients.Sum(each => each.Account.Rejected)}, unknown {clients.Sum(each => each.Account.Unknown)}"
+            $"acknowledged {clients.Sum(each => each.Account.Acknowledged)}, rejected "
+                + $"{clients.Sum(each => each.Account.Rejected)}, unknown {clients.Sum(each => each.Account.Unknown)}"
         );
         output.WriteLine(reports[0].Split('\n')[0]);
         Assert.Equal(reports[0], reports[1]);

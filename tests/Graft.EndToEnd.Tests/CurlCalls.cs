@@ -10,7 +10,8 @@ namespace Graft.EndToEnd.Tests;
 internal static class CurlCalls
 {
     private const string Rows =
-        """{"results":[{"columns":["id","name","grams"],"types":["integer","text","integer"],"values":[[1,"sencha",20]]}]}""";
+        """{"results":[{"columns":["id","name","grams"],"types":["integer","text","integer"],"""
+        + "\"values\":[[1,\"sencha\",20]]}]}";
     private const string Count = """{"results":[{"columns":["n"],"types":["integer"],"values":[[7]]}]}""";
 
     internal static IReadOnlyList<(string Call, string Answer)> All { get; } =
@@ -42,7 +43,8 @@ internal static class CurlCalls
         ),
         (
             "curl -sS -G 'localhost:4001/db/query?pretty&timings&associative' --data-urlencode 'q=SELECT * FROM tea'",
-            """{"results":[{"types":{"grams":"integer","id":"integer","name":"text"},"rows":[{"grams":20,"id":1,"name":"sencha"}]}]}"""
+            """{"results":[{"types":{"grams":"integer","id":"integer","name":"text"},"""
+                + "\"rows\":[{\"grams\":20,\"id\":1,\"name\":\"sencha\"}]}]}"
         ),
         (
             """
@@ -145,20 +147,24 @@ internal static class CurlCalls
         ),
         ("curl -sS -G 'localhost:4001/db/query?level=none' --data-urlencode 'q=SELECT count(*) AS n FROM tea'", Count),
         (
-            "curl -sS -G 'localhost:4001/db/query?level=none&freshness=1s' --data-urlencode 'q=SELECT count(*) AS n FROM tea'",
+            "curl -sS -G 'localhost:4001/db/query?level=none&freshness=1s' --data-urlencode 'q=SELECT count(*) "
+                + "AS n FROM tea'",
             Count
         ),
         (
-            "curl -sS -G 'localhost:4001/db/query?level=none&freshness=1s&freshness_strict' --data-urlencode 'q=SELECT count(*) AS n FROM tea'",
+            "curl -sS -G 'localhost:4001/db/query?level=none&freshness=1s&freshness_strict' --data-urlencode "
+                + "'q=SELECT count(*) AS n FROM tea'",
             Count
         ),
         ("curl -sS -G 'localhost:4001/db/query?level=weak' --data-urlencode 'q=SELECT count(*) AS n FROM tea'", Count),
         (
-            "curl -sS -G 'localhost:4001/db/query?level=linearizable' --data-urlencode 'q=SELECT count(*) AS n FROM tea'",
+            "curl -sS -G 'localhost:4001/db/query?level=linearizable' --data-urlencode 'q=SELECT count(*) "
+                + "AS n FROM tea'",
             Count
         ),
         (
-            "curl -sS -G 'localhost:4001/db/query?level=linearizable&linearizable_timeout=10s' --data-urlencode 'q=SELECT count(*) AS n FROM tea'",
+            "curl -sS -G 'localhost:4001/db/query?level=linearizable&linearizable_timeout=10s' --data-urlencode "
+                + "'q=SELECT count(*) AS n FROM tea'",
             Count
         ),
         (
@@ -166,7 +172,8 @@ internal static class CurlCalls
             Count
         ),
         (
-            "curl -sS -G 'localhost:4001/db/query?level=auto&freshness=1s' --data-urlencode 'q=SELECT count(*) AS n FROM tea'",
+            "curl -sS -G 'localhost:4001/db/query?level=auto&freshness=1s' --data-urlencode 'q=SELECT count(*) "
+                + "AS n FROM tea'",
             Count
         ),
         // Backup and restore. Check the magic bytes at the start of each file, after decompressing if needed.
@@ -177,7 +184,8 @@ internal static class CurlCalls
         ),
         ("curl -sS -XGET localhost:4001/db/backup?vacuum -o bak.sqlite3 && head -c 13 bak.sqlite3", "SQLite format"),
         (
-            "curl -sS -XGET localhost:4001/db/backup?compress -o bak.sqlite3.gz && gzip -dc bak.sqlite3.gz | head -c 13",
+            "curl -sS -XGET localhost:4001/db/backup?compress -o bak.sqlite3.gz && gzip -dc "
+                + "bak.sqlite3.gz | head -c 13",
             "SQLite format"
         ),
         (
@@ -185,7 +193,8 @@ internal static class CurlCalls
             """{"results":[{}]}"""
         ),
         (
-            """curl -sS -XPOST localhost:4001/db/load -H "Content-type: application/octet-stream" --data-binary @bak.sqlite3""",
+            """curl -sS -XPOST localhost:4001/db/load -H "Content-type: application/octet-stream" """
+                + "--data-binary @bak.sqlite3",
             """{"results":[]}"""
         ),
         ("curl -sS -G 'localhost:4001/db/query' --data-urlencode 'q=SELECT count(*) AS n FROM tea'", Count),

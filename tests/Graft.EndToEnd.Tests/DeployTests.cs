@@ -93,10 +93,8 @@ public sealed class DeployTests : IDisposable
 
         string labels = $"{set["template"]["metadata"]["labels"]}";
         Assert.Equal(labels, $"{set["selector"]["matchLabels"]}");
-        Assert.Equal(
-            labels,
-            $"{Assert.Single(all, static each => $"{each["kind"]}" == "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]}"
-        );
+        YamlNode budget = Assert.Single(all, static each => $"{each["kind"]}" == "PodDisruptionBudget");
+        Assert.Equal(labels, $"{budget["spec"]["selector"]["matchLabels"]}");
         YamlNode[] services = [.. all.Where(static each => $"{each["kind"]}" == "Service")];
         Assert.Contains(services, service =>
             $"{service["metadata"]["name"]}" == $"{set["serviceName"]}" && $"{service["spec"]["clusterIP"]}" == "None"

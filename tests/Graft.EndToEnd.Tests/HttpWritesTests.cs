@@ -64,7 +64,9 @@ public sealed class HttpWritesTests(ITestOutputHelper output) : IAsyncDisposable
         await writing;
         string[] tables = await Task.WhenAll(servers.Select(ReadAsync));
         output.WriteLine(
-            $"{kills} leaders killed; {clients.Sum(static each => each.Done)} writes done, {clients.Sum(static each => each.Never)} never, {clients.Sum(static each => each.Doubted)} in doubt, of which {clients.Sum(static each => each.Lost)} for ever"
+            $"{kills} leaders killed; {clients.Sum(static each => each.Done)} writes done, "
+                + $"{clients.Sum(static each => each.Never)} never, {clients.Sum(static each => each.Doubted)} in "
+                + $"doubt, of which {clients.Sum(static each => each.Lost)} for ever"
         );
         Assert.All(tables, table => Assert.Equal(tables[0], table));
         ILookup<int, (long Number, long Id)> rows = JsonDocument
@@ -97,7 +99,8 @@ public sealed class HttpWritesTests(ITestOutputHelper output) : IAsyncDisposable
         return await http.GetStringAsync(
             new Uri(
                 server,
-                "/db/query?level=linearizable&max_rows=10000000&max_bytes=67108864&q=SELECT%20id,client,number%20FROM%20writes"
+                "/db/query?level=linearizable&max_rows=10000000&max_bytes=67108864"
+                    + "&q=SELECT%20id,client,number%20FROM%20writes"
             ),
             _nodes.Bound
         );

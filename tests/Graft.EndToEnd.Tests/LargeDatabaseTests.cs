@@ -26,7 +26,8 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
     private const int SizeWithSnapshot = 50;
 
     private const string Schema = """
-        CREATE TABLE docs(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, body TEXT NOT NULL, data TEXT NOT NULL CHECK (json_valid(data)), added TEXT DEFAULT CURRENT_TIMESTAMP);
+        CREATE TABLE docs(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, body TEXT NOT NULL,
+            data TEXT NOT NULL CHECK (json_valid(data)), added TEXT DEFAULT CURRENT_TIMESTAMP);
         CREATE INDEX docs_kind ON docs(kind, id);
         CREATE INDEX docs_price ON docs(json_extract(data, '$.price'));
         CREATE VIRTUAL TABLE docs_text USING fts5(body);
@@ -42,7 +43,8 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RowsAtOnce})
         INSERT INTO docs(kind, body, data) SELECT
             'kind' || (abs(random()) % 10),
-            'word' || (abs(random()) % 1000) || ' word' || (abs(random()) % 1000) || ' ' || hex(randomblob(3)) || ' ' || hex(randomblob(250)),
+            'word' || (abs(random()) % 1000) || ' word' || (abs(random()) % 1000)
+                || ' ' || hex(randomblob(3)) || ' ' || hex(randomblob(250)),
             json_object('price', abs(random()) % 10000, 'tags', json_array(hex(randomblob(4)), i))
         FROM n
         """;
@@ -178,7 +180,8 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
 
         await writing;
         Tell(
-            $"{clients.Sum(static each => each.Done)} writes, the slowest in {clients.Max(static each => each.Slowest).TotalSeconds:0.0} s"
+            $"{clients.Sum(static each => each.Done)} writes, the slowest in "
+                + $"{clients.Max(static each => each.Slowest).TotalSeconds:0.0} s"
         );
         foreach ((int id, HttpWriter client) in clients.Index())
         {
@@ -223,7 +226,8 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
                 ReadAsync(node, "SELECT count(*) || ' ' || sum(id) FROM docs WHERE kind='kind3'"),
                 ReadAsync(
                     node,
-                    "SELECT count(*) || ' ' || sum(json_extract(data, '$.tags[1]')) FROM docs WHERE json_extract(data, '$.price') BETWEEN 100 AND 900"
+                    "SELECT count(*) || ' ' || sum(json_extract(data, '$.tags[1]')) FROM docs WHERE "
+                        + "json_extract(data, '$.price') BETWEEN 100 AND 900"
                 ),
                 ReadAsync(
                     node,
@@ -261,7 +265,8 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
             await _http.GetStringAsync(
                 UrlOf(
                     node,
-                    $"/db/query?level=linearizable&timeout=60s&db_timeout=300s&max_rows=1000000&q={Uri.EscapeDataString(sql)}"
+                    "/db/query?level=linearizable&timeout=60s&db_timeout=300s&max_rows=1000000"
+                        + $"&q={Uri.EscapeDataString(sql)}"
                 ),
                 _nodes.Bound
             )

@@ -39,8 +39,11 @@ internal sealed partial class PageSession : IDisposable
         terminal() {
           local said; said=$(mktemp -p "$PWD/.terminals")
           "$@" >"$said" 2>&1 </dev/null &
-          until grep -qE '^stop |NodeReady' "$said"; do kill -0 $! 2>/dev/null || { cat "$said"; wait $!; return; }; sleep 0.05; done
-          # What it logs from here on may have come already, or not.
+          until grep -qE '^stop |NodeReady' "$said"; do
+            kill -0 $! 2>/dev/null || { cat "$said"; wait $!; return; }
+            sleep 0.05
+          done
+          # Drop the later log lines, because their timing varies.
           sed -E '/^stop |NodeReady/q' "$said"
         }
 
@@ -88,7 +91,8 @@ internal sealed partial class PageSession : IDisposable
             (string text, string shown) = (_commands[i].Text, _commands[i].Output);
             Assert.True(
                 shown.Length == 0 ? outcomes[i].Status == 0 : IsLike(shown, outcomes[i].Output),
-                $"The page says of '{text}':\n{shown}and it was, with status {outcomes[i].Status}:\n{outcomes[i].Output}\nAll of it:\n{string.Concat(outcomes.Select(static each => each.Output))}"
+                $"The page says of '{text}':\n{shown}and it was, with status {outcomes[i].Status}:\n"
+                    + $"{outcomes[i].Output}\nAll of it:\n{string.Concat(outcomes.Select(static each => each.Output))}"
             );
         }
     }
@@ -313,7 +317,12 @@ internal sealed partial class PageSession : IDisposable
     // Node, cluster and token IDs; hashes; log indexes and terms, also in JSON; times, sizes and dates; the runtime
     // version.
     [GeneratedRegex(
-        @"(?<word>""(\w*([iI]ndex|[tT]erm|[mM]s|[bB]ytes|[cC]ommitted)|trailsBy|p[0-9]+|max|\w*[sS]econds|\w*[pP]erSecond|done|rowsFound|revision|requests)"": ?)-?[0-9.]+|\b[0-9a-f]{12,64}\b|\b(n[0-9]{10,}|c[0-9a-f]{10,})\b|(?<word>\b(index|term|after|before-|committed up to)[ =]?)[0-9][0-9,]*|\b[0-9][0-9.,]* ?(µs|ms|s|min|B|KB|MB|GB|TB|KiB|MiB|GiB)\b|\b[0-9][0-9.,]*(?=/s\b)|[0-9]{4}-[0-9]{2}-[0-9]{2}|[0-9]{2}:[0-9]{2}(:[0-9]{2}(\.[0-9]+)?)?|(?<word>\.NET )[0-9.]+",
+        @"(?<word>""(\w*([iI]ndex|[tT]erm|[mM]s|[bB]ytes|[cC]ommitted)|trailsBy|p[0-9]+|max"
+            + @"|\w*[sS]econds|\w*[pP]erSecond|done|rowsFound|revision|requests)"": ?)-?[0-9.]+"
+            + @"|\b[0-9a-f]{12,64}\b|\b(n[0-9]{10,}|c[0-9a-f]{10,})\b"
+            + @"|(?<word>\b(index|term|after|before-|committed up to)[ =]?)[0-9][0-9,]*"
+            + @"|\b[0-9][0-9.,]* ?(µs|ms|s|min|B|KB|MB|GB|TB|KiB|MiB|GiB)\b|\b[0-9][0-9.,]*(?=/s\b)"
+            + @"|[0-9]{4}-[0-9]{2}-[0-9]{2}|[0-9]{2}:[0-9]{2}(:[0-9]{2}(\.[0-9]+)?)?|(?<word>\.NET )[0-9.]+",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 10_000
     )]

@@ -67,7 +67,8 @@ public sealed class SecurityTests : IAsyncDisposable
             0,
             [
                 "command",
-                "CREATE TABLE orders(id INTEGER PRIMARY KEY, what); CREATE TABLE salaries(x); INSERT INTO orders(what) VALUES('tea')",
+                "CREATE TABLE orders(id INTEGER PRIMARY KEY, what); CREATE TABLE salaries(x); "
+                    + "INSERT INTO orders(what) VALUES('tea')",
                 "-c",
                 peer,
                 .. asRoot,
@@ -96,7 +97,8 @@ public sealed class SecurityTests : IAsyncDisposable
             StringComparison.Ordinal
         );
         Assert.Equal(
-            "NAME  LOGIN     TOKENS  PERMISSIONS\napp   token          1  read:orders, write:orders\nroot  password       0  admin\n",
+            "NAME  LOGIN     TOKENS  PERMISSIONS\napp   token          1  read:orders, write:orders\nroot  password "
+                + "      0  admin\n",
             (await ExpectAsync(0, ["user", "list", "-c", peer, .. asRoot])).Out
         );
 
@@ -257,7 +259,8 @@ public sealed class SecurityTests : IAsyncDisposable
         GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound);
         Assert.True(
             ended.Code == code,
-            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{string.Join('\n', _nodes.Select(node => node.Said))}"
+            $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n"
+                + $"{string.Join('\n', _nodes.Select(node => node.Said))}"
         );
         return ended;
     }

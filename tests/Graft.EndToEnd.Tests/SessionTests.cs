@@ -121,7 +121,8 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
                     .. commands.Zip(await session.RunAsync(_bound.Token), (command, outcome) =>
                         (
                             command,
-                            $"{WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))}{(outcome.Status == 0 || command.Text.StartsWith('#') ? "" : $"[{outcome.Status}]\n")}"
+                            WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))
+                                + (outcome.Status == 0 || command.Text.StartsWith('#') ? "" : $"[{outcome.Status}]\n")
                         )
                     ),
                 ];

@@ -41,7 +41,8 @@ public sealed class TransitionTests
 
         Expect("graft leader --cluster 127.0.0.1:8082 | grep -vc 127.0.0.1:8080", "1\n");
         Expect(
-            "graft command --cluster 127.0.0.1:8082 \"INSERT INTO users (name) VALUES ('lovelace')\" | grep -o '1 row changed'",
+            "graft command --cluster 127.0.0.1:8082 \"INSERT INTO users (name) VALUES ('lovelace')\" | grep -o "
+                + "'1 row changed'",
             "1 row changed\n"
         );
         Expect(

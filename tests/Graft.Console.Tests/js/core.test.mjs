@@ -6,7 +6,7 @@ import { ago, count, figure, latency, plural, size, span } from '../../../src/Gr
 import { looksOf, withLeader } from '../../../src/Graft.Console/Assets/core/live.js';
 import { parse, to } from '../../../src/Graft.Console/Assets/core/router.js';
 
-/** What a parser makes of a stream that comes in these pieces. */
+/** Returns the events parsed from a stream that arrives in the given chunks. */
 function read(...pieces) {
   const events = [];
   const take = parser(event => events.push(event));
@@ -14,7 +14,7 @@ function read(...pieces) {
   return events;
 }
 
-test('An event is read whole wherever its stream is cut', () => {
+test('An event is parsed intact at any chunk boundary', () => {
   const stream = 'id: 7\r\nevent: status\r\ndata: {"term":\r\ndata: 3}\r\n\r\n: beat\n\nevent: raft\ndata: {}\n\n';
   const expected = [
     { name: 'status', data: { term: 3 }, id: '7' },
@@ -25,21 +25,21 @@ test('An event is read whole wherever its stream is cut', () => {
   }
 });
 
-test('An event that was cut off is no event', () => {
+test('A truncated event is not emitted', () => {
   assert.deepEqual(read('event: status\ndata: {"term":3}\n'), []);
 });
 
-test('A place keeps what is in its address', () => {
+test('A route preserves the parameters in its URL', () => {
   const hash = to('rows', 'a/b & c', { from: 5, q: 'x=1?', empty: '', none: null });
   assert.deepEqual(parse(hash), { path: ['rows', 'a/b & c'], query: { from: '5', q: 'x=1?' } });
 });
 
-test('An address that is half typed still names a place', () => {
+test('A partially typed URL still resolves to a route', () => {
   assert.deepEqual(parse('#/nodes/%E0%A4%A'), { path: ['nodes', '%E0%A4%A'], query: {} });
   assert.deepEqual(parse(''), { path: [], query: {} });
 });
 
-test('An address of the server has the parameters that are set', () => {
+test('A server URL contains only the parameters that are set', () => {
   assert.equal(
     address('/db/backup', { compress: true, fmt: false, tables: 'a,b' }),
     '../db/backup?compress&tables=a%2Cb',
@@ -47,14 +47,14 @@ test('An address of the server has the parameters that are set', () => {
   assert.equal(address('/api/v1/log'), '../api/v1/log');
 });
 
-test('Figures are as long as they matter', () => {
+test('Numbers are formatted with suitable precision', () => {
   assert.deepEqual([0, 0.123, 7.44, 12.34, 1234.5].map(figure), ['0', '0.12', '7.4', '12.3', '1,235']);
   assert.deepEqual([0, 1023, 1024, 112 * 2 ** 20].map(size), ['0 B', '1,023 B', '1 KB', '112 MB']);
   assert.deepEqual([0.00004, 0.0019, 2].map(latency), ['40 µs', '1.9 ms', '2 s']);
   assert.deepEqual([0.34, 14, 180, 7200, 432000].map(span), ['340 ms', '14 s', '3 min', '2 h', '5 days']);
 });
 
-test('What is not known is a dash', () => {
+test('An unknown value is shown as a dash', () => {
   assert.deepEqual([count(null), size(undefined), latency(NaN), span(null), ago(null)], ['–', '–', '–', '–', '–']);
 });
 
@@ -62,7 +62,7 @@ test('A count agrees with its noun', () => {
   assert.deepEqual([plural(1, 'entry', 'entries'), plural(1200, 'entry', 'entries')], ['1 entry', '1,200 entries']);
 });
 
-test('A new leader is the only one who leads', () => {
+test('A new leader replaces the previous leader', () => {
   const cluster = {
     leader: 'n1',
     term: 2,
@@ -83,7 +83,7 @@ test('A new leader is the only one who leads', () => {
   assert.equal(cluster.nodes[0].leads, true);
 });
 
-test('A write changes nothing that people see of the cluster, unless a node trails', () => {
+test('A write does not change the displayed cluster state unless a node lags', () => {
   const status = (commit, lag) => ({ term: 2, commit, applied: commit, nodes: [{ id: 'n1', match: commit, lag }] });
   assert.equal(looksOf(status(7, 0)), looksOf(status(8, 0)));
   assert.notEqual(looksOf(status(7, 0)), looksOf(status(8, 3)));

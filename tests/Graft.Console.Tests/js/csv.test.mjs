@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, readSheet, storeSheet } from '../../../src/Graft.Console/Assets/sql/csv.js';
 
-test('A file is read as spreadsheets save it', () => {
+test('CSV files saved by spreadsheets are parsed', () => {
   const german = readSheet('\ufeffOrt;Preis;PLZ\r\n"Zürich; ""City""";1,5;08001\r\n;2;\r\n\r\n'.slice(1));
 
   assert.deepEqual(german.columns, [
@@ -20,13 +20,13 @@ test('A file is read as spreadsheets save it', () => {
   ]);
 });
 
-test('A file of an old program keeps its letters', () => {
+test('A file in a legacy encoding keeps its characters', () => {
   assert.equal(decode(new Uint8Array([0x5a, 0xfc])), 'Zü');
   assert.equal(decode(new Uint8Array([0xef, 0xbb, 0xbf, 0x5a, 0xc3, 0xbc])), 'Zü');
   assert.equal(decode(new Uint8Array([0xff, 0xfe, 0x5a, 0x00])), 'Z');
 });
 
-test('Rows become a new table, or go to one that has their columns', () => {
+test('Rows are imported into a new table, or into an existing table with the same columns', () => {
   const sheet = readSheet('id;order;price\n9007199254740993;x;1,5\n');
   const column = (name, type) => ({ name, type, generated: false });
   const table = { name: 'Sale', columns: [column('ID', 'TEXT'), column('order', ''), column('price', 'REAL')] };
@@ -45,7 +45,7 @@ test('Rows become a new table, or go to one that has their columns', () => {
   assert.throws(() => storeSheet(readSheet('color\nred\n'), 'sale', table), /has no writable column named color/);
 });
 
-test('A row with more fields than names is refused with its number', () => {
+test('A row with more fields than the header is rejected with its row number', () => {
   assert.throws(() => readSheet('a,b\n1,2\n1,2,3\n'), /Row 2 has 3 fields, but the header has only 2/);
   assert.throws(() => readSheet('a,b\n'), /at least one row/);
 });

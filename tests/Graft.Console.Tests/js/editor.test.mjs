@@ -19,18 +19,18 @@ const tables = [
   table('invoice', ['id', 'customer', 'net_total'], [{ columns: ['customer'], table: 'customer', to: ['id'] }]),
 ];
 
-/** What is offered where `|` stands. */
+/** Returns the completions at the position of `|`. */
 const offer = sql => {
   const caret = sql.indexOf('|');
   return complete(sql.replace('|', ''), caret, tables).items.map(item => item.insert);
 };
 
-test('Behind FROM there are tables', () => {
+test('Tables are suggested after FROM', () => {
   assert.deepEqual(offer('SELECT * FROM |'), ['customer', 'invoice']);
   assert.deepEqual(offer('SELECT * FROM customer, in|'), ['invoice']);
 });
 
-test('Columns are those of the tables that the statement names, wherever it does', () => {
+test('Columns are suggested from the tables named anywhere in the statement', () => {
   assert.deepEqual(offer('SELECT net| FROM invoice'), ['net_total']);
   assert.ok(offer('SELECT total| FROM invoice i').includes('net_total'));
   assert.deepEqual(offer('SELECT net| FROM customer; SELECT * FROM invoice'), []);
@@ -49,17 +49,17 @@ test('The columns of INSERT are those of its table', () => {
   assert.deepEqual(offer('INSERT INTO invoice(id, |) VALUES (1)'), ['id', 'customer', 'net_total']);
 });
 
-test('Keywords are written as they were begun', () => {
+test('Keyword completions keep the typed case', () => {
   assert.equal(offer('sel|')[0], 'select');
   assert.equal(offer('SEL|')[0], 'SELECT');
 });
 
-test('Nothing is offered in a text or a comment', () => {
+test('Nothing is suggested inside a string or a comment', () => {
   assert.deepEqual(offer("SELECT 'nam|' FROM customer"), []);
   assert.deepEqual(offer('SELECT 1 -- nam|'), []);
 });
 
-test('An error is marked where SQLite has found it', async () => {
+test('An error is marked at the position that SQLite reports', async () => {
   const marked = async (sql, message, errorOf) => {
     const place = await locate(sql, message, errorOf);
     return place && sql.slice(place.start, place.end);
@@ -72,7 +72,7 @@ test('An error is marked where SQLite has found it', async () => {
   assert.equal(await marked('SELECT 1', 'database is locked'), null);
 });
 
-test('Of several equal words the wrong one is marked', async () => {
+test('The offending occurrence of a repeated word is marked', async () => {
   const sql = 'SELECT a, b, c,, d, e, f FROM t';
   const message = 'near ",": syntax error';
   let questions = 0;
@@ -86,7 +86,7 @@ test('Of several equal words the wrong one is marked', async () => {
   assert.ok(questions <= 3);
 });
 
-test('A plan is a tree, and says in words what is slow', () => {
+test('A query plan is a tree that describes its slow steps', () => {
   const steps = planTree([
     { id: 2, parent: 0, detail: 'SCAN invoice' },
     { id: 4, parent: 0, detail: 'CORRELATED SCALAR SUBQUERY 1' },
@@ -104,7 +104,7 @@ test('A plan is a tree, and says in words what is slow', () => {
   assert.equal(steps[3].meaning, '');
 });
 
-test('The history keeps a text once, and a pinned one for good', () => {
+test('The history deduplicates statements and keeps pinned ones', () => {
   const kept = new Map();
   const history = new History({
     getItem: key => kept.get(key) ?? null,
@@ -132,7 +132,7 @@ test('The history keeps a text once, and a pinned one for good', () => {
   );
 });
 
-test('A browser that keeps nothing does no harm', () => {
+test('The history works without browser storage', () => {
   const full = new History({
     getItem: () => '{',
     setItem: () => {
@@ -145,7 +145,7 @@ test('A browser that keeps nothing does no harm', () => {
   assert.deepEqual(full.entries, []);
 });
 
-test('Rows are read line by line, and no more than are wanted', async () => {
+test('Rows are streamed line by line, up to the limit', async () => {
   const answer =
     '{"item":0,"columns":["a"],"types":["text"]}\n["é"]\n[{"$blob":"AA=="}]\n[3]\n{"end":true,"index":7}\n';
   const bytes = new TextEncoder().encode(answer);
@@ -170,7 +170,7 @@ test('Rows are read line by line, and no more than are wanted', async () => {
   assert.match(broken.error, /Incomplete response/);
 });
 
-test("A statement that loses much is told from one that doesn't", () => {
+test('Destructive statements are detected', () => {
   const danger = sql => dangerOf(split(sql)[0]);
 
   assert.match(danger('DELETE FROM "my table"'), /all rows in my table/);

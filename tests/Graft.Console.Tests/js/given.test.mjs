@@ -17,25 +17,25 @@ function database(journal = 1) {
 
 const kindOf = async (content, name = 'shop.db') => (await examine(new Blob([content]), name)).kind;
 
-test('A database is known by its head, also when it is packed', async () => {
+test('A database is detected by its header, even when compressed', async () => {
   assert.equal(await kindOf(database()), 'database');
   const unpacked = await examine(new Blob([gzipSync(database())]), 'shop.db.gz');
   assert.equal(unpacked.kind, 'database');
   assert.equal(unpacked.body.size, 8192);
 });
 
-test('A packed file that comes to more than there is room for is refused', async () => {
+test('A compressed file that exceeds the size limit is rejected', async () => {
   const packed = new Blob([gzipSync(database())]);
   assert.match((await unpack(packed, 'shop.db.gz', 8000)).why, /decompresses to more than/);
   assert.equal((await unpack(packed, 'shop.db.gz', 8192)).kind, 'database');
 });
 
-test('Who brings a database with a WAL hears where its newest writes are', async () => {
+test('A database in WAL mode gets a note about its WAL file', async () => {
   assert.equal((await examine(new Blob([database(1)]), 'shop.db')).note, '');
   assert.match((await examine(new Blob([database(2)]), 'shop.db')).note, /shop\.db-wal/);
 });
 
-test('SQL is known by its first word', async () => {
+test('SQL is detected by its first keyword', async () => {
   for (const text of [
     'PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;',
     '-- a dump\n\n/* of\nyesterday */ create table t(a);',
@@ -46,7 +46,7 @@ test('SQL is known by its first word', async () => {
   }
 });
 
-test('A file that is nothing of both is refused with what it is, and what helps', async () => {
+test('A file that is neither a database nor SQL is rejected with its type and advice', async () => {
   const cases = [
     ['', /is empty/],
     [database().subarray(0, 5000), /truncated: expected 8 KB, but found 4\.9 KB/],

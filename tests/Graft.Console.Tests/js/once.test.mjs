@@ -4,7 +4,7 @@ import { Writer } from '../../../src/Graft.Console/Assets/sql/once.js';
 
 const failure = (status, outcome, message = 'No.') => Object.assign(new Error(message), { status, outcome });
 
-/** Writes with these answers in a row, and tells under which keys. */
+/** Writes against the given sequence of responses, and reports the idempotency keys used. */
 const run = async answers => {
   let sessions = 0;
   const keys = [];
@@ -26,27 +26,27 @@ const run = async answers => {
   return { keys, results };
 };
 
-test('A write whose answer is lost is sent again under the same number', async () => {
+test('A write whose response is lost is retried with the same sequence number', async () => {
   const { keys, results } = await run([failure(0), failure(504, 'unknown'), 'done', 'next']);
 
   assert.deepEqual(keys, ['1/1', '1/1', '1/1', '1/2']);
   assert.deepEqual(results, ['done', 'next']);
 });
 
-test("A write that was refused isn't sent again", async () => {
+test('A rejected write is not retried', async () => {
   const { keys, results } = await run([failure(503, 'rejected'), 'next']);
 
   assert.deepEqual(keys, ['1/1', '1/2']);
   assert.equal(results[0], 'No.');
 });
 
-test('Another session is opened when the first one has expired', async () => {
+test('A new session is opened when the first one expires', async () => {
   const { keys } = await run([failure(409), 'done']);
 
   assert.deepEqual(keys, ['1/1', '2/2']);
 });
 
-test('If no node tells what became of a write, the user is told to look', async () => {
+test('If the outcome of a write stays unknown, the user is told to check the data', async () => {
   const { results } = await run([failure(0), failure(0), failure(0), failure(0), failure(0)]);
   const expired = await run([failure(0), failure(409)]);
 

@@ -31,7 +31,7 @@ test('A node leads until another one does, or until it is lost', () => {
   ]);
 });
 
-test('An outage begins when the leader has spoken last, not when a node notices it', () => {
+test('An outage starts at the last contact with the leader, not when it is detected', () => {
   const led = { id: 1, time: at(10), kind: 'leader', term: 2, leader: 'a' };
   const lost = { time: at(100.7), kind: 'lost', term: 2, previous: at(100) };
   const stands = { time: at(100.7), kind: 'election', term: 3 };
@@ -51,7 +51,7 @@ test('An outage begins when the leader has spoken last, not when a node notices 
   }
 });
 
-test('Nobody is said to lead while the node that remembers was off', () => {
+test('No leader is shown for the time that the recording node was down', () => {
   const events = [
     { id: 1, time: at(10), kind: 'leader', term: 2, leader: 'a' },
     { id: 2, time: at(500), kind: 'started', term: 2, previous: at(20) },
@@ -66,7 +66,7 @@ test('Nobody is said to lead while the node that remembers was off', () => {
   );
 });
 
-test('A short time stays visible beside a long one', () => {
+test('A short period stays visible next to a long one', () => {
   const place = squeeze([0, 86400000, 86402000]);
   assert.deepEqual([place(0), place(86402000)], [0, 1]);
   assert.ok(place(86400000) < 0.98);
@@ -89,21 +89,21 @@ test('The health names how many voters may still fail', () => {
   );
 });
 
-test('What the node says of the health counts more than what the page works out', () => {
+test('The health reported by the node overrides the health computed by the page', () => {
   assert.equal(
     verdict({ ...cluster(3, 3), health: 'HALTED', explanation: 'It applies nothing.' }).sentence,
     'It applies nothing.',
   );
 });
 
-test('Fewer points keep the peaks', () => {
+test('Downsampling keeps the peaks', () => {
   const values = Array.from({ length: 1000 }, (_, i) => (i === 777 ? 50 : 1));
   const fewer = thin(values, 100);
   assert.equal(fewer.length, 100);
   assert.equal(Math.max(...fewer), 50);
 });
 
-test('A line has a gap where nothing is known', () => {
+test('A line has a gap where data is missing', () => {
   assert.equal(line([1, 1, null, 2, 2], 2), 'M0.0 50.0L25.0 50.0M75.0 0.0L100.0 0.0');
 });
 
@@ -127,7 +127,7 @@ test('The log page keeps each entry once, and drops those at the far end', () =>
   );
 });
 
-test('An entry is found by each word, its number and its values', () => {
+test('A log entry is found by its words, index and values', () => {
   const entry = {
     index: 4217,
     term: 7,
@@ -140,41 +140,41 @@ test('An entry is found by each word, its number and its values', () => {
   assert.equal(matches({ index: 1, kind: 'NoOp' }, { kind: '', text: '', showsOwn: false }), false);
 });
 
-test('A new member is ready when it lacks nothing', () => {
+test('A new member is ready when it has caught up', () => {
   const node = { reachable: true, role: 'learner' };
   assert.equal(progressOf({ ...node, phase: 'snapshot', snapshot_bytes: 63, snapshot_total: 100 }).part, 0.63);
   assert.ok(progressOf({ ...node, lag: 801 }).part < 1);
   assert.equal(progressOf({ ...node, lag: 0 }).part, 1);
 });
 
-test('The time that is left follows from how fast a node comes closer', () => {
+test('The remaining time is estimated from the catch-up rate', () => {
   const pace = new Pace();
   assert.equal(pace.guess(1000, 0), null);
   assert.equal(pace.guess(800, 2000), 8);
   assert.equal(new Pace().guess(5, 0), null);
 });
 
-test('A refused restore says why', () => {
+test('A rejected restore reports the reason', () => {
   assert.equal(failureOf('{"results":[{"error":"it is no database"}]}'), 'it is no database');
   assert.equal(failureOf('{"error":"it is damaged"}'), 'it is damaged');
   assert.equal(failureOf('{"results":[]}'), '');
   assert.equal(failureOf('no JSON'), '');
 });
 
-test('Of a damaged file one hears how to rescue what is left, and no list of pages', () => {
+test('A corrupt file gets recovery advice instead of a list of pages', () => {
   const failure = 'the database is damaged: *** in database main *** Tree 2 page 2 cell 248: invalid page number 7';
   assert.match(explain(failure, 'shop.db'), /^shop\.db is corrupt.*sqlite3 shop\.db \.recover > rescued\.sql$/);
   assert.equal(explain('no such table: y', 'shop.sql'), 'no such table: y');
 });
 
-test('The first entry of a moment is found, also behind entries that are gone', async () => {
+test('The first entry since a given time is found, even after compacted entries', async () => {
   const read = async index => (index < 40 ? undefined : { index, time: at(index) });
   assert.equal(await firstSince(70500, 1000, read), 71);
   assert.equal(await firstSince(0, 1000, read), 40);
   assert.equal(await firstSince(5000000, 1000, read), 1000);
 });
 
-test("What a node lacks isn't known until the leader has heard it", () => {
+test('The lag of a node is unknown until the leader has heard from it', () => {
   const picture = { ...cluster(3, 2), observed_by: 'n1', commit: 21, applied: 21 };
 
   assert.equal(lagOf({ id: 'n2', reachable: false, match: 0, lag: 21 }, picture), undefined);

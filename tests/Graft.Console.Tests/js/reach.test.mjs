@@ -30,17 +30,17 @@ const one = new Map([
   ['name', 'A'],
 ]);
 
-/** Answers by the table that is read. */
+/** Returns a response for each table that is read. */
 const given = rows => async change => ({ rows: rows[/FROM (\w+)/.exec(change.sql)[1]] ?? [], hasMore: false });
 
-test('A foreign key names what it refers to, also where SQL leaves the name out or has other capitals', () => {
+test('A foreign key resolves its target, even if the name is omitted or differs in case', () => {
   const [, first, second] = withTargets([shop, visit, note]);
 
   assert.deepEqual([first.foreign_keys[0].table, first.foreign_keys[0].to], ['shop', ['id']]);
   assert.deepEqual(second.foreign_keys[0].to, ['id']);
 });
 
-test('Rows that are deleted with others are counted, and come back behind those that they refer to', async () => {
+test('Cascaded deletes are counted, and undo restores parent rows first', async () => {
   const tables = withTargets([note, visit, shop, friend]);
   const read = given({
     visit: [[5, 1]],
@@ -69,7 +69,7 @@ test('Rows that are deleted with others are counted, and come back behind those 
   );
 });
 
-test('Rows of rows are found by one question for each foreign key', async () => {
+test('Dependent rows are found with one query per foreign key', async () => {
   const tables = withTargets([shop, visit, note]);
   const asked = [];
   const answer = given({ visit: [[5, 1]] });
@@ -86,7 +86,7 @@ test('Rows of rows are found by one question for each foreign key', async () => 
   ]);
 });
 
-test('A row that others need is not said to be deleted without them', async () => {
+test('A row that is still referenced is reported as not deletable', async () => {
   const tables = withTargets([shop, rent]);
 
   const reach = await reachOf(tables[0], one, tables, given({ rent: [[3, 1]] }));
@@ -96,7 +96,7 @@ test('A row that others need is not said to be deleted without them', async () =
   ]);
 });
 
-test('Rows of one table come back behind those that they refer to, also if the first refers to itself', async () => {
+test('Undo restores parent rows first within one table, even with a self-reference', async () => {
   const [tree] = withTargets([table('tree', ['above'], [key('above', 'id', 'CASCADE', { table: 'tree' })])]);
   const root = new Map([
     ['id', 9],
@@ -122,7 +122,7 @@ test('Rows of one table come back behind those that they refer to, also if the f
   );
 });
 
-test('Nobody is promised to undo what is more than is looked at', async () => {
+test('Undo is not offered when there are too many dependent rows', async () => {
   const tables = withTargets([shop, visit]);
 
   const reach = await reachOf(tables[0], one, tables, async () => ({ rows: [[5, 1]], hasMore: true }));

@@ -41,7 +41,7 @@ const country = table([column('code', 'TEXT', 1), column('part', 'INT', 2), colu
 });
 const plain = table([column('rowid'), column('a b')], { name: 'odd "t"' });
 
-test('A change names the row and what was seen in it', () => {
+test('An update identifies the row and its original values', () => {
   const seen = rowOf(customer, [7, 'Ada', 'Ada!']);
 
   const change = updateRow(customer, seen, new Map([['name', null]]));
@@ -58,7 +58,7 @@ test('A table without a rowid is changed by all columns of its key', () => {
   );
 });
 
-test('A table without a key is changed by the number that SQLite gives each row', () => {
+test('A table without a primary key is updated by rowid', () => {
   assert.deepEqual(keyOf(plain), { columns: [], rowid: '_rowid_' });
   assert.equal(
     selectRows(plain, { limit: 100 }).text,
@@ -82,7 +82,7 @@ test("A key that may be NULL isn't trusted", () => {
   );
 });
 
-test("Rows that can't be told apart aren't changed, and the reason is said", () => {
+test('Rows that cannot be identified are not editable, and the reason is given', () => {
   assert.match(whyNotEditable(table([column('rowid'), column('_ROWID_'), column('oid')])), /no usable primary key/);
   assert.match(whyNotEditable(table([column('a')], { type: 'view' })), /Views can't be edited/);
   assert.equal(whyNotEditable(customer), null);
@@ -101,7 +101,7 @@ test('A new row has only the values that were given', () => {
   assert.equal(insertRow(customer, new Map()).text, 'INSERT INTO customer DEFAULT VALUES');
 });
 
-test('A page of rows is filtered and sorted, and has one order', () => {
+test('A page of rows is filtered and has a deterministic order', () => {
   const page = selectRows(customer, {
     filters: [
       { column: 'name', is: 'contains', value: 'a?' },
@@ -121,14 +121,14 @@ test('A page of rows is filtered and sorted, and has one order', () => {
   assert.deepEqual(page.parameters, ['a?']);
 });
 
-test('What somebody else has changed is found by its exact value', () => {
+test('A concurrent change is detected by exact value', () => {
   const seen = rowOf(customer, [1, { $real: '1.0' }, '']);
 
   assert.deepEqual(differences(seen, rowOf(customer, [1, 1, ''])), ['name']);
   assert.equal(findRow(customer, seen).text, 'SELECT id, name, long\nFROM customer\nWHERE id = 1');
 });
 
-test('A search finds letters beyond ASCII in both sizes', () => {
+test('A search matches non-ASCII letters in either case', () => {
   const page = selectRows(customer, { search: 'Zürich', limit: 50 });
   const filtered = selectRows(customer, { filters: [{ column: 'name', is: 'contains', value: 'É?' }], limit: 50 });
 
@@ -141,7 +141,7 @@ test('A search finds letters beyond ASCII in both sizes', () => {
   assert.equal(where(filtered.text), "instr(replace(lower(name), 'É', 'é'), replace(lower('É?'), 'É', 'é')) > 0");
 });
 
-test('A form begins in no key, which other rows may refer to', () => {
+test('A form does not initially focus a key column', () => {
   const { columns } = customer;
 
   assert.equal(firstField(columns), 'name');

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 
 const assets = new URL('../../../src/Graft.Console/Assets/', import.meta.url);
 
-test('The first visit brings at most 80 KB', () => {
+test('The initial page load is at most 80 KB', () => {
   const seen = new Map();
   const add = address => {
     if (!seen.has(address.href)) {

@@ -38,7 +38,7 @@ test('Each token has the kind that SQLite gives it', () => {
   ]);
 });
 
-test('What SQLite refuses is one wrong token', () => {
+test('Input that SQLite rejects is a single invalid token', () => {
   assert.deepEqual(kinds("12abc 'a''b"), ['wrong 12abc', "wrong 'a''b"]);
 });
 
@@ -67,7 +67,7 @@ test('Tokens cover every text without gaps', () => {
   }
 });
 
-test('A text of a megabyte is read in a moment', () => {
+test('A megabyte of text is tokenized quickly', () => {
   const sql = `INSERT INTO t VALUES ('${"it''s ".repeat(150_000)}');${'SELECT 1, a FROM b;\n'.repeat(5000)}`;
 
   const statements = split(sql);
@@ -75,7 +75,7 @@ test('A text of a megabyte is read in a moment', () => {
   assert.equal(statements.length, 5001);
 });
 
-test('A statement ends at its semicolon, and a trigger at the one behind END', () => {
+test('A statement ends at its semicolon, and a trigger at the semicolon after END', () => {
   const text =
     "SELECT ';'; -- no; end\n CREATE TRIGGER t AFTER INSERT ON a BEGIN SELECT CASE WHEN 1 THEN 2 END; END; SELECT 2";
 
@@ -90,7 +90,7 @@ test('A statement ends at its semicolon, and a trigger at the one behind END', (
   assert.equal(text.slice(statements[1].start, statements[1].end), statements[1].sql);
 });
 
-test("Only what can't write counts as a read", () => {
+test('Only statements that cannot write count as reads', () => {
   const reads = [
     'SELECT 1',
     'values (1)',
@@ -120,11 +120,11 @@ test("Only what can't write counts as a read", () => {
   );
 });
 
-test('A name is told from its quotes', () => {
+test('Identifiers are unquoted', () => {
   assert.deepEqual(['a', '"a""b"', '[a b]', '`c`'].map(unquote), ['a', 'a"b', 'a b', 'c']);
 });
 
-test('Functions and errors have colours of their own', () => {
+test('Functions and errors are highlighted differently', () => {
   assert.deepEqual(highlight('SELECT count(*), counter', { start: 17, end: 24 }), [
     { text: 'SELECT', kind: 'keyword' },
     { text: ' ', kind: '' },

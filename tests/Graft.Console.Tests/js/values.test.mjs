@@ -17,7 +17,7 @@ const whole = { $real: '1.0' };
 const blob = { $blob: 'AP8=' };
 const broken = { $text: '/0E=' };
 
-test('A value comes back as it was from the text that a field shows', () => {
+test('A value round-trips through the text of its field', () => {
   for (const value of [
     5,
     -7,
@@ -40,7 +40,7 @@ test('A value comes back as it was from the text that a field shows', () => {
   assert.deepEqual(parse('1E+300', 'real'), { value: { $real: '1e+300' } });
 });
 
-test("What isn't of a kind is refused with a reason", () => {
+test('A value that does not match its type is rejected with a reason', () => {
   for (const [text, kind] of [
     ['1.5', 'integer'],
     ['9223372036854775808', 'integer'],
@@ -52,7 +52,7 @@ test("What isn't of a kind is refused with a reason", () => {
   }
 });
 
-test('Literals say exactly what is stored', () => {
+test('Literals represent stored values exactly', () => {
   assert.deepEqual(
     [null, "it's", 'a\0b', large, whole, { $real: '-Infinity' }, { $real: '1E+300' }, blob, broken].map(literalOf),
     [
@@ -69,7 +69,7 @@ test('Literals say exactly what is stored', () => {
   );
 });
 
-test('A text becomes the kind that its column prefers', () => {
+test('Text is converted according to the column affinity', () => {
   assert.equal(guessKind('5', 'BIGINT', 'null'), 'integer');
   assert.equal(guessKind('five', 'INTEGER', 'integer'), 'text');
   assert.equal(guessKind('5', 'VARCHAR(5)', 'null'), 'text');
@@ -79,20 +79,20 @@ test('A text becomes the kind that its column prefers', () => {
   assert.equal(guessKind('00ff', 'BLOB', 'null'), 'blob');
 });
 
-test('A text in a column for numbers is pointed out, with the number that was meant', () => {
+test('Text in a numeric column gets a warning that suggests the number', () => {
   assert.match(String(whyOddText('12,50', 'DECIMAL(10,2)')), /stored as text\. To store a number, enter 12\.50\.$/);
   assert.match(String(whyOddText('five', 'INTEGER')), /stored as text\.$/);
   assert.equal(whyOddText('12,50', 'VARCHAR(20)'), undefined);
   assert.equal(whyOddText('2026-01-02', 'DATE'), undefined);
 });
 
-test('Equal values are the same whatever object they come in', () => {
+test('Values are compared by content', () => {
   assert.ok(isSame({ $real: '1.0' }, whole));
   assert.ok(!isSame(1, whole));
   assert.ok(!isSame('', null));
 });
 
-test('CSV tells NULL from an empty text and runs no formula', () => {
+test('CSV distinguishes NULL from an empty string, and escapes formulas', () => {
   const rows = [
     ['=1+1', '', null],
     ['a"b', '-5', -5],
@@ -106,7 +106,7 @@ test('CSV tells NULL from an empty text and runs no formula', () => {
   assert.match(toCsv(['a'], [['=1+1']], { keepsFormulas: true }), /\n=1\+1\r/);
 });
 
-test('JSON has every digit, and a name for each of two equal columns', () => {
+test('JSON keeps all digits, and gives duplicate columns distinct names', () => {
   assert.equal(
     toJson(
       ['a', 'a'],
@@ -153,7 +153,7 @@ test('A cell is short and on one line', () => {
   assert.equal(cellText({ $blob: Buffer.alloc(100).toString('base64') }), `x'${'00'.repeat(16)}…' 100 B`);
 });
 
-test('Only a CSV file for spreadsheets says in front that it is UTF-8', () => {
+test('Only CSV for spreadsheets starts with a UTF-8 byte order mark', () => {
   assert.deepEqual(
     formats.filter(each => each.mark).map(each => [each.name, each.mark]),
     [['CSV', '\ufeff']],

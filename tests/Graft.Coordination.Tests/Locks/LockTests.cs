@@ -247,7 +247,8 @@ public sealed class LockTests
             Assert.False(third.IsCompleted);
 
             static string Describe(LockInfo info) =>
-                $"{info.Name}: {string.Join(' ', info.Holders.Select(static holder => $"{holder.Name} {holder.Place}"))}, "
+                $"{info.Name}: "
+                + $"{string.Join(' ', info.Holders.Select(static holder => $"{holder.Name} {holder.Place}"))}, "
                 + $"{info.Waiting} wait";
         });
 
