@@ -16,27 +16,12 @@ internal sealed class HttpApi : IAsyncDisposable
         "X-Graft-Index, X-Graft-Level, X-Graft-Outcome, X-Graft-Transaction, "
         + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
 
-    // The write queue may hold this fraction (1/n) of the request memory budget, and the same amount again may be in
-    // flight.
-    private const int QueueShare = 4;
-
     private readonly ServerOptions _options;
     private readonly RequestGate _gate;
     private readonly Route[] _routes;
     private readonly Route[] _calls;
-    private readonly MemoryBudget _bodies;
-    private readonly MemoryBudget _responses;
-    private readonly GcTrigger? _gcTrigger;
-    private readonly WriteQueue _queue;
-    private readonly MetricsPage _metrics;
+    private readonly ApiServices _services;
     private readonly HttpLogins _logins;
-    private readonly NodeHealthCollector _vitals;
-    private readonly MetricHistory _history;
-    private readonly HranaStreamRegistry _streams;
-    private readonly HranaSockets _sockets;
-    private readonly HranaRelay _relay;
-    private readonly TransactionMeter _transactions;
-    private readonly ArchiveMeter? _archive;
     private readonly ConsolePage? _console;
 
     internal HttpApi(
@@ -50,149 +35,10 @@ internal sealed class HttpApi : IAsyncDisposable
         ServerParts parts
     )
     {
-        (_logins, _console) = (logins, console.Page);
-        (_options, _gate, _bodies) = (
-            options,
-            gate,
-            new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax)
-        );
-        _responses = new MemoryBudget(options.RequestsBytesMax);
-        _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
-        _metrics = new MetricsPage(cluster.Node.Id);
-        _transactions = new TransactionMeter(cluster.Node.Id, database);
-        _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;
-        _vitals = new NodeHealthCollector(cluster, _metrics, database);
-        _history = new MetricHistory(cluster, _vitals, console.Timeline);
-        _queue = new WriteQueue(
-            new QueuedWriter(cluster.Group, database),
-            new QueueCapacity(options.QueueRequestsMax, options.RequestsBytesMax / QueueShare),
-            options.DrainTimeout
-        );
-        var data = new DataApi(database, cluster, _queue);
-        var transactions = new TransactionApi(database, cluster);
-        var files = new FileApi(database, cluster, data, _vitals, parts.BackUp);
-        var administration = new AdministrationApi(cluster, _queue, _vitals, logins);
-        var members = new MembersApi(cluster);
-        var accounts = new AccountsApi(cluster, database, TimeProvider.System);
-        var events = new EventStream(cluster, alarms, _vitals, _history, logins, console.Timeline, gate.Closing);
-        var hrana = new HranaResources(
-            (client, lease) => new SqlConnection(database, client.Caller, client.Asker) { Room = lease },
-            database,
-            _bodies,
-            _responses,
-            options
-        );
-        _streams = new HranaStreamRegistry(cluster.Node.Id, TimeProvider.System);
-        _sockets = new HranaSockets(hrana, logins, gate.Closing);
-        _relay = new HranaRelay(cluster, cluster.Network);
-        _routes =
-        [
-            new Route("/db/execute", RequiredPermission.Writing, IsPrefix: true)
-            {
-                Post = transactions.Within(data.ExecuteAsync),
-            },
-            new Route("/db/query", RequiredPermission.Reading, IsPrefix: true)
-            {
-                Get = transactions.Within(data.QueryAsync, isOfQuery: true),
-                Post = transactions.Within(data.QueryAsync, isOfQuery: true),
-                PostReads = true,
-            },
-            new Route("/db/request", RequiredPermission.Login, IsPrefix: true)
-            {
-                Post = transactions.Within(data.RequestAsync),
-            },
-            new Route("/db/load", RequiredPermission.Everything, IsPrefix: true) { Post = files.LoadAsync },
-            new Route("/db/sql", RequiredPermission.Login, IsPrefix: true)
-            {
-                Get = RewriteApi.RespondAsync,
-                Post = RewriteApi.RespondAsync,
-            },
-            new Route("/db/backup", RequiredPermission.ReadingAll, IsPrefix: true)
-            {
-                Get = files.BackupAsync,
-                IsStream = true,
-            },
-            new Route("/boot", RequiredPermission.Everything) { Post = files.BootAsync },
-            new Route("/status", RequiredPermission.Login, IsPrefix: true) { Get = administration.StatusAsync },
-            new Route("/nodes", RequiredPermission.Login, IsPrefix: true) { Get = administration.NodesAsync },
-            new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
-            new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
-            new Route("/leader", RequiredPermission.Login)
-            {
-                NeedsToChange = RequiredPermission.Administrator,
-                Get = administration.LeaderAsync,
-                Post = administration.StepDownAsync,
-            },
-            new Route("/remove", RequiredPermission.Administrator, IsPrefix: true)
-            {
-                Delete = administration.RemoveAsync,
-            },
-            new Route("/snapshot", RequiredPermission.Administrator) { Post = administration.SnapshotAsync },
-            new Route("/reap", RequiredPermission.Administrator) { Post = AdministrationApi.ReapAsync },
-            new Route("/metrics", RequiredPermission.Login) { Get = _metrics.WriteAsync },
-            new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
-            new Route("/api/v1/members", RequiredPermission.Administrator)
-            {
-                Post = members.ChangeAsync,
-                HasDryRun = true,
-            },
-            new Route("/api/v1/leader", RequiredPermission.Administrator)
-            {
-                Post = new LeaderApi(cluster).TransferAsync,
-                HasDryRun = true,
-            },
-            new Route("/api/v1/snapshots", RequiredPermission.Login)
-            {
-                NeedsToChange = RequiredPermission.Administrator,
-                Get = administration.SnapshotsAsync,
-                Post = administration.TakeSnapshotAsync,
-            },
-            new Route("/api/v1/events", RequiredPermission.Login) { Get = events.ServeAsync, IsStream = true },
-            new Route("/api/v1/sessions", RequiredPermission.Writing) { Post = administration.OpenSessionAsync },
-            new Route("/api/v1/transactions", RequiredPermission.Login)
-            {
-                Post = transactions.BeginAsync,
-                Delete = transactions.RollBackAsync,
-            },
-            new Route("/api/v1/transactions/commit", RequiredPermission.Login) { Post = transactions.CommitAsync },
-            new Route("/api/v1/outcome", RequiredPermission.Writing) { Get = administration.OutcomeAsync },
-            new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },
-            new Route("/api/v1/openapi.json", RequiredPermission.Login)
-            {
-                Get = static exchange => DescribeAsync(exchange.Http),
-            },
-            new Route("/api/v1/load", RequiredPermission.Login) { Get = files.ProgressAsync },
-            new Route("/api/v1/log", RequiredPermission.Administrator)
-            {
-                Get = new LogApi(cluster, database).ListAsync,
-            },
-            new Route("/api/v1/archive", RequiredPermission.Login)
-            {
-                Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
-            },
-            new Route("/api/v1/settings", RequiredPermission.Administrator)
-            {
-                Post = new SettingsApi(cluster, database).ChangeAsync,
-            },
-            new Route("/api/v1/users", RequiredPermission.Administrator)
-            {
-                Get = accounts.ListUsersAsync,
-                Post = accounts.PutUserAsync,
-                Delete = accounts.RemoveUserAsync,
-            },
-            new Route("/api/v1/tokens", RequiredPermission.Administrator)
-            {
-                Get = accounts.ListTokensAsync,
-                Post = accounts.AddTokenAsync,
-                Delete = accounts.RevokeTokenAsync,
-            },
-            .. new ConsoleApi(cluster, _vitals, _history, logins, console).Routes,
-            .. new HranaHttp(hrana, _streams, logins, _relay, cluster).Routes,
-            .. parts.Routes(cluster),
-        ];
-        _calls = new RpcApi(cluster, data, administration, (context, parameters) =>
-            new RequestContext(context, parameters, _options, _bodies, _responses, _gcTrigger) { IsWithinCall = true }
-        ).Routes;
+        (_options, _gate, _logins, _console) = (options, gate, logins, console.Page);
+        _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, gate.Closing);
+        _routes = RouteTable.Create(_services, console, parts);
+        _calls = RouteTable.CreateRpc(_services);
     }
 
     /// <summary>All routes except the gRPC calls.</summary>
@@ -201,7 +47,7 @@ internal sealed class HttpApi : IAsyncDisposable
     /// <summary>The gRPC routes.</summary>
     internal IReadOnlyList<Route> Calls => _calls;
 
-    internal NodeHealthCollector Vitals => _vitals;
+    internal NodeHealthCollector Vitals => _services.Vitals;
 
     internal async Task ServeAsync(HttpContext context)
     {
@@ -245,25 +91,7 @@ internal sealed class HttpApi : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _streams.DisposeAsync();
-        _relay.Dispose();
-        await _queue.DisposeAsync();
-        _history.Dispose();
-        _vitals.Dispose();
-        _transactions.Dispose();
-        _archive?.Dispose();
-        _metrics.Dispose();
-        _gcTrigger?.Dispose();
-    }
-
-    private static async Task DescribeAsync(HttpContext context)
-    {
-        context.Response.ContentType = "application/json; charset=utf-8";
-        await using Stream document = typeof(HttpApi).Assembly.GetManifestResourceStream("openapi.json")!;
-        await document.CopyToAsync(context.Response.Body, context.RequestAborted);
-    }
+    public ValueTask DisposeAsync() => _services.DisposeAsync();
 
     // Validates the parameters first, then the path, then the method, in the same order as rqlite.
     private async Task RouteAsync(HttpContext context)
@@ -273,13 +101,9 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        using var exchange = new RequestContext(
+        using RequestContext exchange = _services.BeginRequest(
             context,
-            QueryParameters.Parse(context.Request.QueryString.Value ?? ""),
-            _options,
-            _bodies,
-            _responses,
-            _gcTrigger
+            QueryParameters.Parse(context.Request.QueryString.Value ?? "")
         );
         if (HranaNamespaces.FindSelector(context.Request) is { } selector)
         {
@@ -291,7 +115,7 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             // libSQL clients connect to the configured URL, so accept a WebSocket on any path.
             await _logins.ExpectAccountsAsync(exchange.Aborted);
-            await _sockets.ServeAsync(exchange);
+            await _services.Sockets.ServeAsync(exchange);
             return;
         }
 

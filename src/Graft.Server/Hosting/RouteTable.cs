@@ -1,0 +1,156 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Graft.Server;
+
+/// <summary>Maps each path of the API to its handlers and to the permission that it requires.</summary>
+internal static class RouteTable
+{
+    /// <summary>Creates all routes except the gRPC calls. A request uses the first route that matches.</summary>
+    internal static Route[] Create(ApiServices services, ConsoleParts console, ServerParts parts)
+    {
+        ClusterView cluster = services.Cluster;
+        var transactions = new TransactionApi(services.Database, cluster);
+        var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.BackUp);
+        return
+        [
+            .. RqliteRoutes(services, transactions, files),
+            .. GraftRoutes(services, transactions, files),
+            .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
+            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
+            .. parts.Routes(cluster),
+        ];
+    }
+
+    /// <summary>Creates the gRPC routes.</summary>
+    internal static Route[] CreateRpc(ApiServices services) =>
+        new RpcApi(services.Cluster, services.Data, services.Administration, (context, parameters) =>
+            services.BeginRequest(context, parameters, isWithinCall: true)
+        ).Routes;
+
+    // rqlite's API, plus the liveness probe and the metrics page.
+    private static Route[] RqliteRoutes(ApiServices services, TransactionApi transactions, FileApi files)
+    {
+        (DataApi data, AdministrationApi administration) = (services.Data, services.Administration);
+        return
+        [
+            new Route("/db/execute", RequiredPermission.Writing, IsPrefix: true)
+            {
+                Post = transactions.Within(data.ExecuteAsync),
+            },
+            new Route("/db/query", RequiredPermission.Reading, IsPrefix: true)
+            {
+                Get = transactions.Within(data.QueryAsync, isOfQuery: true),
+                Post = transactions.Within(data.QueryAsync, isOfQuery: true),
+                PostReads = true,
+            },
+            new Route("/db/request", RequiredPermission.Login, IsPrefix: true)
+            {
+                Post = transactions.Within(data.RequestAsync),
+            },
+            new Route("/db/load", RequiredPermission.Everything, IsPrefix: true) { Post = files.LoadAsync },
+            new Route("/db/sql", RequiredPermission.Login, IsPrefix: true)
+            {
+                Get = RewriteApi.RespondAsync,
+                Post = RewriteApi.RespondAsync,
+            },
+            new Route("/db/backup", RequiredPermission.ReadingAll, IsPrefix: true)
+            {
+                Get = files.BackupAsync,
+                IsStream = true,
+            },
+            new Route("/boot", RequiredPermission.Everything) { Post = files.BootAsync },
+            new Route("/status", RequiredPermission.Login, IsPrefix: true) { Get = administration.StatusAsync },
+            new Route("/nodes", RequiredPermission.Login, IsPrefix: true) { Get = administration.NodesAsync },
+            new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
+            new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
+            new Route("/leader", RequiredPermission.Login)
+            {
+                NeedsToChange = RequiredPermission.Administrator,
+                Get = administration.LeaderAsync,
+                Post = administration.StepDownAsync,
+            },
+            new Route("/remove", RequiredPermission.Administrator, IsPrefix: true)
+            {
+                Delete = administration.RemoveAsync,
+            },
+            new Route("/snapshot", RequiredPermission.Administrator) { Post = administration.SnapshotAsync },
+            new Route("/reap", RequiredPermission.Administrator) { Post = AdministrationApi.ReapAsync },
+            new Route("/metrics", RequiredPermission.Login) { Get = services.Metrics.WriteAsync },
+        ];
+    }
+
+    // The endpoints that openapi.json describes.
+    private static Route[] GraftRoutes(ApiServices services, TransactionApi transactions, FileApi files)
+    {
+        (ClusterView cluster, ISqlDatabase database) = (services.Cluster, services.Database);
+        (AdministrationApi administration, EventStream events) = (services.Administration, services.Events);
+        var members = new MembersApi(cluster);
+        var accounts = new AccountsApi(cluster, database, TimeProvider.System);
+        return
+        [
+            new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
+            new Route("/api/v1/members", RequiredPermission.Administrator)
+            {
+                Post = members.ChangeAsync,
+                HasDryRun = true,
+            },
+            new Route("/api/v1/leader", RequiredPermission.Administrator)
+            {
+                Post = new LeaderApi(cluster).TransferAsync,
+                HasDryRun = true,
+            },
+            new Route("/api/v1/snapshots", RequiredPermission.Login)
+            {
+                NeedsToChange = RequiredPermission.Administrator,
+                Get = administration.SnapshotsAsync,
+                Post = administration.TakeSnapshotAsync,
+            },
+            new Route("/api/v1/events", RequiredPermission.Login) { Get = events.ServeAsync, IsStream = true },
+            new Route("/api/v1/sessions", RequiredPermission.Writing) { Post = administration.OpenSessionAsync },
+            new Route("/api/v1/transactions", RequiredPermission.Login)
+            {
+                Post = transactions.BeginAsync,
+                Delete = transactions.RollBackAsync,
+            },
+            new Route("/api/v1/transactions/commit", RequiredPermission.Login) { Post = transactions.CommitAsync },
+            new Route("/api/v1/outcome", RequiredPermission.Writing) { Get = administration.OutcomeAsync },
+            new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },
+            new Route("/api/v1/openapi.json", RequiredPermission.Login)
+            {
+                Get = static exchange => DescribeAsync(exchange.Http),
+            },
+            new Route("/api/v1/load", RequiredPermission.Login) { Get = files.ProgressAsync },
+            new Route("/api/v1/log", RequiredPermission.Administrator)
+            {
+                Get = new LogApi(cluster, database).ListAsync,
+            },
+            new Route("/api/v1/archive", RequiredPermission.Login)
+            {
+                Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
+            },
+            new Route("/api/v1/settings", RequiredPermission.Administrator)
+            {
+                Post = new SettingsApi(cluster, database).ChangeAsync,
+            },
+            new Route("/api/v1/users", RequiredPermission.Administrator)
+            {
+                Get = accounts.ListUsersAsync,
+                Post = accounts.PutUserAsync,
+                Delete = accounts.RemoveUserAsync,
+            },
+            new Route("/api/v1/tokens", RequiredPermission.Administrator)
+            {
+                Get = accounts.ListTokensAsync,
+                Post = accounts.AddTokenAsync,
+                Delete = accounts.RevokeTokenAsync,
+            },
+        ];
+    }
+
+    private static async Task DescribeAsync(HttpContext context)
+    {
+        context.Response.ContentType = "application/json; charset=utf-8";
+        await using Stream document = typeof(RouteTable).Assembly.GetManifestResourceStream("openapi.json")!;
+        await document.CopyToAsync(context.Response.Body, context.RequestAborted);
+    }
+}
