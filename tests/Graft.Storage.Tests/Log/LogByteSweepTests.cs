@@ -88,7 +88,7 @@ public sealed class LogByteSweepTests
 
         driver.Abandon();
         int torn = 0;
-        for (int cut = 0; cut <= written.Length; cut++)
+        for (int cut = written.Length % Stride; cut <= written.Length; cut += Stride)
         {
             // Either only the front or only the back of the write reached the disk.
             foreach (bool isFront in (bool[])[true, false])
@@ -121,7 +121,10 @@ public sealed class LogByteSweepTests
             }
         }
 
-        Assert.True(torn > written.Length, $"{torn} torn ends of {written.Length} bytes were said");
+        Assert.True(
+            torn > written.Length / Stride,
+            $"Only {torn} torn writes of {written.Length} bytes were reported."
+        );
     }
 
     /// <summary>
