@@ -271,7 +271,7 @@ public sealed class ConfigTests : IDisposable
         File.Delete(Path.Join(place, "ca-key.pem"));
         Assert.Contains(
             "must both exist, but one is missing",
-            (await RunAsync(6, [], "init", place, "--cert", "x", "--force")).Error,
+            (await RunAsync(6, [], "init", place, "--cert", "x", "--force")).Talk,
             StringComparison.Ordinal
         );
     }

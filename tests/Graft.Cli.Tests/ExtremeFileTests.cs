@@ -69,7 +69,7 @@ public sealed class ExtremeFileTests : IDisposable
             server.Peer
         );
 
-        Assert.Contains(".read is nested more than 25 deep", shell.Talk, StringComparison.Ordinal);
+        Assert.Contains(".read is nested more than 25 levels deep", shell.Talk, StringComparison.Ordinal);
     }
 
     private RowFile Read(string text, bool isCsv)

@@ -37,7 +37,8 @@ public sealed class FailureTests
             error: no leader is available right now                            [no-quorum]
               1 of 3 voters reachable; a quorum requires 2
               no response from ann (127.0.0.1:8080), eve (127.0.0.1:8082)
-              check whether those nodes are running, possibly at another address: graft help no-quorum
+              check whether those nodes are running, possibly at another address:
+                graft help no-quorum
               outcome: NOT applied
               try: graft status -c 127.0.0.1:8081
 

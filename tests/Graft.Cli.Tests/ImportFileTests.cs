@@ -430,7 +430,7 @@ public sealed class ImportFileTests : IDisposable
 
     [Theory]
     [InlineData("504B0304", "a ZIP archive")]
-    [InlineData("53514C69746520666F726D6174203300", "is a SQLite database, not text")]
+    [InlineData("53514C69746520666F726D6174203300", "a SQLite database, not text")]
     [InlineData("89504E470D0A1A0A", "a PNG image")]
     public void A_binary_file_is_rejected_with_its_detected_type(string head, string what)
     {

@@ -70,7 +70,16 @@ public sealed class RunTests
     }
 
     [Theory]
-    [InlineData("--trust-proxy: \"x\" came", "--trust-proxy", "x", "127.0.0.1:1", "--database", "a.db", "--", "x")]
+    [InlineData(
+        "--trust-proxy: invalid value 'x'",
+        "--trust-proxy",
+        "x",
+        "127.0.0.1:1",
+        "--database",
+        "a.db",
+        "--",
+        "x"
+    )]
     [InlineData(
         "none of the addresses in -c belongs to this machine",
         "-c",
@@ -80,7 +89,7 @@ public sealed class RunTests
         "--",
         "x"
     )]
-    [InlineData("has 2 of the addresses", "-c", "127.0.0.1:1,127.0.0.1:2", "--database", "a.db", "--", "x")]
+    [InlineData("2 of the addresses in -c belong", "-c", "127.0.0.1:1,127.0.0.1:2", "--database", "a.db", "--", "x")]
     [InlineData("put the application's command after --", "--database", "a.db", "serve")]
     [InlineData("more than one file is named 'a.db'", "--database", "a.db", "--database", "old/a.db", "--", "x")]
     [InlineData("--archive: graft run doesn't support", "--archive", "backups", "--database", "a.db", "--", "x")]

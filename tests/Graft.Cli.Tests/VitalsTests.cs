@@ -98,12 +98,12 @@ public sealed class VitalsTests
     [Theory]
     [InlineData(
         29,
-        "next: renew the certificate of bob: expires on 2026-12-20\n",
+        "next: renew the certificate of bob, which expires on 2026-12-20\n",
         "warn  the certificate of bob, or its CA certificate, expires on 2026-12-20"
     )]
     [InlineData(
         -1,
-        "next: renew the certificate of bob: expired on 2026-11-20\n",
+        "next: renew the certificate of bob, which expired on 2026-11-20\n",
         "FAIL  the certificate of bob, or its CA certificate, expired on 2026-11-20"
     )]
     [InlineData(31, "", "")]

@@ -45,7 +45,7 @@ internal static class FailureText
 
         foreach (string fact in failure.Facts)
         {
-            text.Append("  ").AppendJoin("\n    ", Words.Wrap(fact, Width - 4)).Append('\n');
+            text.Append("  ").AppendJoin("\n    ", WrapFact(fact, Width - 4)).Append('\n');
         }
 
         if (Describe(failure.Outcome) is { } outcome)
@@ -93,6 +93,29 @@ internal static class FailureText
             json.WriteEndObject();
             json.WriteEndObject();
         });
+
+    // A fact may end with a command. The command stays on one line, so that the user can copy it.
+    private static List<string> WrapFact(string fact, int width)
+    {
+        int colon = fact.LastIndexOf(": graft ", StringComparison.Ordinal);
+        if (colon < 0)
+        {
+            return [.. Words.Wrap(fact, width)];
+        }
+
+        List<string> lines = [.. Words.Wrap(fact[..(colon + 1)], width)];
+        string command = fact[(colon + 2)..];
+        if (lines[^1].Length + 1 + command.Length <= width)
+        {
+            lines[^1] += $" {command}";
+        }
+        else
+        {
+            lines.Add(command);
+        }
+
+        return lines;
+    }
 
     private static void WriteLines(Utf8JsonWriter json, string name, IReadOnlyCollection<string> lines)
     {

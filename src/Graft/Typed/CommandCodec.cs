@@ -49,7 +49,7 @@ internal sealed class CommandCodec<TCommand>
     {
         if (command is null)
         {
-            throw new CommandRefusedException("The command must not be null.");
+            throw new CommandRefusedException("The command was not proposed, because it is null.");
         }
 
         try

@@ -18,8 +18,8 @@ public sealed class BucketStoreTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Theory]
-    [InlineData(403, "InvalidAccessKeyId", ArchiveError.Refused, "Correct AWS_ACCESS_KEY_ID")]
-    [InlineData(403, "SignatureDoesNotMatch", ArchiveError.Refused, "Correct AWS_ACCESS_KEY_ID")]
+    [InlineData(403, "InvalidAccessKeyId", ArchiveError.Refused, "Check AWS_ACCESS_KEY_ID")]
+    [InlineData(403, "SignatureDoesNotMatch", ArchiveError.Refused, "Check AWS_ACCESS_KEY_ID")]
     [InlineData(400, "ExpiredToken", ArchiveError.Refused, "have expired. Renew")]
     [InlineData(403, "RequestTimeTooSkewed", ArchiveError.Refused, "clock is wrong")]
     [InlineData(403, "AccessDenied", ArchiveError.Refused, "must have permission to list, read, write and delete")]
@@ -87,7 +87,11 @@ public sealed class BucketStoreTests : IDisposable
             fromFile.ListAsync("", "", Sample.Token)
         );
 
-        Assert.Contains("Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", one.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Set the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+            one.Message,
+            StringComparison.Ordinal
+        );
         Assert.Contains($"{_file} must contain the lines", other.Message, StringComparison.Ordinal);
         Assert.Empty(storage.Requests);
     }

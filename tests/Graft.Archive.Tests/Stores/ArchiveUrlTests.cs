@@ -26,7 +26,7 @@ public sealed class ArchiveUrlTests
     [InlineData("s3:///graft", "has no valid bucket name")]
     [InlineData("s3://acme/a b", "letters, digits")]
     [InlineData("s3://acme?regoin=x", "invalid option 'regoin=x'")]
-    [InlineData("s3://acme?region=", "isn't known")]
+    [InlineData("s3://acme?region=", "has an invalid option 'region='")]
     [InlineData("s3://acme?endpoint=127.0.0.1:9000", "https://HOST:PORT")]
     [InlineData("s3://acme?endpoint=http://user:secret@host", "https://HOST:PORT")]
     public void An_invalid_URL_is_rejected_with_advice(string text, string advice)

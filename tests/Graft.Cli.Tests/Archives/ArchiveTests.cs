@@ -234,7 +234,7 @@ public sealed class ArchiveTests
 
     [Theory]
     [InlineData(2, "can't be used together", "--before", "5", "--at", "2h", "--to", "new.db")]
-    [InlineData(2, "expected a duration such as", "--at", "noon", "--to", "new.db")]
+    [InlineData(2, "--at: expected a UTC time such as", "--at", "noon", "--to", "new.db")]
     [InlineData(2, "2999-01-01 00:00:00Z is in the future", "--at", "2999-01-01", "--to", "new.db")]
     [InlineData(6, "no archive found in", "--to", "new.db")]
     public async Task Invalid_restore_arguments_are_rejected(int code, string why, params string[] typed)

@@ -87,8 +87,7 @@ public sealed class E_EveryStep
         return data;
     }
 
-    // E05, E22, E24, A24: the joint or appended configuration was lost in a restart (etcd e515a67, camunda#57389).
-    [Theory]
+    [Theory] // E05, E22, E24, A24: a restart lost the joint or appended configuration (etcd e515a67, camunda#57389).
     [MemberData(nameof(ChangesAndVictims))]
     public void A_node_that_crashes_at_any_step_recovers_its_configuration_and_the_change_completes(
         string name,

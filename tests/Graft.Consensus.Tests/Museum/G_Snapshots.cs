@@ -175,8 +175,7 @@ public sealed class G_Snapshots
         Assert.Equal(lab.Leader!.State, lab[3].State);
     }
 
-    // G08: the membership was missing from the snapshot of a node that had started from one (redis-raft 51c1b78).
-    [Fact]
+    [Fact] // G08: a node that had started from a snapshot omitted the membership from its own (redis-raft 51c1b78).
     public void Snapshots_of_snapshots_keep_the_membership()
     {
         var lab = new ScriptedCluster(1, 2, 3);

@@ -173,7 +173,7 @@ public sealed class CallTests
             await Assert.ThrowsAsync<CallUnansweredException>(() => first);
             await Assert.ThrowsAsync<CallNotSentException>(() => second);
             Assert.Contains(
-                "The connection timed out: the peer did not respond for 3 s.",
+                "The connection timed out: the server sent no data for 3 s.",
                 calls.WhyClosed,
                 StringComparison.Ordinal
             );

@@ -430,7 +430,10 @@ public sealed class HelloTests
             await raw.SendAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
 
             Assert.Empty(await raw.ReadToEndAsync());
-            Assert.Equal("It doesn't speak our protocol.", host.Only(NetworkEventKind.HelloIncomplete).Text);
+            Assert.Equal(
+                "The remote side did not use the Graft protocol.",
+                host.Only(NetworkEventKind.HelloIncomplete).Text
+            );
         });
 
     [Fact]

@@ -51,7 +51,11 @@ public sealed class LoginTests
                     && one.Peer(new NodeId(3)).Status.LastError.Length > 0,
                 "both have failed"
             );
-            Assert.Contains("no such login", one.Peer(new NodeId(2)).Status.LastError, StringComparison.Ordinal);
+            Assert.Contains(
+                "The cluster secret doesn't match.",
+                one.Peer(new NodeId(2)).Status.LastError,
+                StringComparison.Ordinal
+            );
             Assert.Contains("didn't prove", one.Peer(new NodeId(3)).Status.LastError, StringComparison.Ordinal);
         });
 

@@ -38,7 +38,7 @@ public sealed class ListenRuleTests
     {
         FormatException refused = Assert.Throws<FormatException>(() => ListenRule.Parse(text));
 
-        Assert.Contains($"\"{text}\"", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"'{text}'", refused.Message, StringComparison.Ordinal);
         Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
     }
 }

@@ -50,7 +50,7 @@ public sealed class TrustedProxiesTests
     {
         FormatException refused = Assert.Throws<FormatException>(() => TrustedProxies.Parse([text]));
 
-        Assert.Contains($"\"{text}\"", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"'{text}'", refused.Message, StringComparison.Ordinal);
         Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
     }
 }
