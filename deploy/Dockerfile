@@ -1,5 +1,5 @@
-# An image of the package that ./package deb makes, upon Debian's own. ./package image makes a smaller one without
-# Docker. From the root of the clone:
+# A Debian-based image that installs the package from ./package deb. ./package image builds a smaller image without
+# Docker. Run this from the repository's root:
 #   ./package deb && docker build -t graft -f deploy/Dockerfile artifacts/packages
 FROM debian:12-slim
 
@@ -8,7 +8,7 @@ RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates /tmp/graft_*_amd64.deb \
  && rm -rf /tmp/graft_*_amd64.deb /var/lib/apt/lists/*
 
-# The package has made the user graft, and its directory.
+# The package has created the graft user and its home directory.
 USER graft
 WORKDIR /var/lib/graft
 VOLUME /var/lib/graft

@@ -1,13 +1,14 @@
-# Three nodes, each with a disk of its own. First make the secret that they prove to each other:
+# A three-node cluster with one volume per node. First create the cluster secret:
 #   kubectl create secret generic graft --from-literal=secret="$(openssl rand -hex 32)"
-# and put an image (./package image makes one) in the place of graft:0.3.0.
-# For TLS, which a cluster with other machines around it needs, take the lines with #tls too:
+# Then replace graft:0.3.0 with your image (./package image builds one).
+# To enable TLS, which you need on a shared network, uncomment the lines marked #tls:
 #   sed 's/#tls //' deploy/kubernetes.yaml | kubectl apply -f -
-# After 'kubectl apply' the nodes wait for a cluster. Found it, once:
+# After 'kubectl apply', the nodes wait for a cluster. Bootstrap the cluster once:
 #   kubectl exec graft-0 -- graft bootstrap --timeout 10m
-# docs/operations/kubernetes.md has the rest: scale, replace a volume, recover, upgrade.
+# docs/operations/kubernetes.md covers scaling, volume replacement, recovery and upgrades.
 
-# Names of the nodes: graft-0.graft and so on. They find each other before they are ready.
+# DNS names for the nodes: graft-0.graft and so on.
+# The names resolve before the pods are ready, so that the nodes can find each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,7 +21,8 @@ spec:
   ports:
     - { name: graft, port: 8080, targetPort: graft }
 ---
-# For clients: all nodes that are ready. Each of them takes reads and writes. From another namespace it's graft-client.NAMESPACE.
+# The service for clients. It selects all ready nodes, each of which accepts reads and writes.
+# From another namespace, use graft-client.NAMESPACE.
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,7 +33,7 @@ spec:
   ports:
     - { name: graft, port: 8080, targetPort: graft }
 ---
-# Three nodes can lose one, so no more than one is taken away on purpose.
+# Three nodes tolerate one failure, so allow only one voluntary disruption at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -48,7 +50,7 @@ metadata:
 spec:
   serviceName: graft
   replicas: 3
-  # After an outage of all nodes none is ready before a majority runs: one after the other they would wait for ever.
+  # After a full outage, no node is ready until a majority is running, so an ordered start would wait forever.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: graft }
@@ -57,7 +59,7 @@ spec:
       labels: { app: graft }
     spec:
       terminationGracePeriodSeconds: 30
-      # They would be variables that begin with GRAFT_, as the settings do.
+      # Service links would create environment variables that begin with GRAFT_, like Graft's settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -76,8 +78,9 @@ spec:
       containers:
         - name: graft
           image: graft:0.3.0
-          # The same for every pod and at every start. A node without data joins the cluster, or waits until there is one. It never founds one: the others may only be
-          # unreachable. A node that has data belongs to its cluster, whatever is said here.
+          # The command is the same for every pod and every start. A node without data joins the cluster, or waits until
+          # one exists. The node never bootstraps a cluster, because the other nodes may only be unreachable. A node
+          # with data stays in its cluster regardless of these flags.
           command: ["/bin/sh", "-c"]
           args:
             - |
@@ -87,19 +90,19 @@ spec:
                 --allow-host "graft-client.$NAMESPACE.svc.cluster.local" \
                 --cluster graft-0.graft:8080,graft-1.graft:8080,graft-2.graft:8080 \
                 --secret-file /secret/secret
-          # All but the namespace and the delay are for commands too: kubectl exec graft-0 -- graft status
+          # All but the namespace and the delay also apply to the CLI: kubectl exec graft-0 -- graft status
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: GRAFT_CLUSTER, value: "graft-0.graft:8080,graft-1.graft:8080,graft-2.graft:8080" }
             - { name: GRAFT_SECRET_FILE, value: /secret/secret }
-            # Clients are sent here for a moment after the pod was told to stop.
+            # Kubernetes keeps routing clients to the pod for a moment after it begins to terminate.
             - { name: GRAFT_STOP_DELAY, value: 5s }
             #tls - { name: GRAFT_CA, value: /tls/ca.crt }
             #tls - { name: GRAFT_CERT, value: /tls/tls.crt }
             #tls - { name: GRAFT_KEY, value: /tls/tls.key }
           ports:
             - { name: graft, containerPort: 8080 }
-          # Alive while it waits for a cluster or copies a large database, and ready once it serves.
+          # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
           livenessProbe:
             httpGet:
               path: /livez

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Crashes the leader of ./graft demo, and takes a picture of the console on another node then: docs/console.png.
-# It needs Chromium; GRAFT_CHROMIUM names its program.
+# Crashes the leader of ./graft demo, and then takes a screenshot of another node's console: docs/console.png. Requires
+# Chromium. GRAFT_CHROMIUM sets the executable.
 set -euo pipefail
 
 # shellcheck source=eng/common.sh
@@ -8,14 +8,15 @@ source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 picture=$root/docs/console.png
 
-# The page's clock runs ahead of the stream of events: after three seconds of it the page would call them old.
+# The page's virtual time runs ahead of the event stream. After three virtual seconds, the page would mark the data as
+# stale.
 shoot() {
   "${GRAFT_CHROMIUM:-chromium}" --headless --no-sandbox --hide-scrollbars --window-size=1280,940 \
     --virtual-time-budget=1500 --screenshot="$picture" "http://$1/ui/" >/dev/null 2>&1
 }
 
 coproc demo { cd "$root" && ./graft demo 2>/dev/null; }
-# Subshells have no part in a coprocess; these they inherit.
+# Subshells don't inherit a coprocess's file descriptors, but they do inherit these copies.
 exec 3<&"${demo[0]}" 4>&"${demo[1]}"
 follower=
 while IFS= read -r -u 3 line; do

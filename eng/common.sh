@@ -4,23 +4,23 @@
 root=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)
 readonly root
 
-# How a program is published that runs here.
+# The options for publishing an executable that runs on this machine.
 readonly for_this_machine=(--use-current-runtime --self-contained false -p:PublishReadyToRun=true)
 
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 
-# Ends the command unless an SDK is installed that global.json accepts.
+# Exits unless an SDK is installed that global.json accepts.
 require_sdk() {
   local wanted pattern='"version": *"([^"]*)"'
   [[ $(<"$root/global.json") =~ $pattern ]] && wanted=${BASH_REMATCH[1]}
 
   if ! command -v dotnet >/dev/null; then
-    echo "Graft needs the .NET SDK $wanted, and there is no 'dotnet' on the PATH." >&2
+    echo "Graft needs the .NET SDK $wanted, but there is no 'dotnet' on the PATH." >&2
     echo "Get it from https://dotnet.microsoft.com/download and try again." >&2
     exit 3
   fi
 
-  # Outside of the tree `dotnet --version` would ignore global.json.
+  # Outside the repository, `dotnet --version` would ignore global.json.
   if ! (cd "$root" && dotnet --version >/dev/null 2>&1); then
     echo "Graft needs the .NET SDK $wanted or a later feature band of it. Installed:" >&2
     (cd / && dotnet --list-sdks | sed 's/^/  /') >&2
@@ -30,7 +30,7 @@ require_sdk() {
 }
 
 # end_compiler NAME
-# Ends the compiler that a build with -p:SharedCompilationId=NAME has started. It would stay for ten minutes.
+# Stops the compiler server of a build with -p:SharedCompilationId=NAME, which would otherwise idle for ten minutes.
 end_compiler() {
   local version folder
   version=$(dotnet --version)
@@ -39,8 +39,8 @@ end_compiler() {
 }
 
 # run_built PROJECT [-p:NAME=VALUE]... [ARGUMENT]...
-# Builds an executable project in Release, silently unless that fails, and becomes it. Leading -p: arguments go to the build.
-# The working directory stays the caller's, so that relative paths among the arguments mean what they say.
+# Builds an executable project in Release and execs it. The build is silent unless it fails, and receives any leading
+# -p: arguments. The working directory is unchanged, so that relative paths in the arguments still work.
 run_built() {
   local project=$1 name
   name=$(basename "$project")
@@ -58,8 +58,8 @@ run_built() {
 }
 
 # run_published PROJECT [ARGUMENT]...
-# Publishes an executable project with its code compiled ahead, if a source is newer than the last time, and becomes it. A start
-# then asks the file system and nobody else. The working directory stays the caller's.
+# Publishes a precompiled executable if a source has changed, and execs it. The up-to-date check uses only file
+# timestamps. The working directory is unchanged.
 run_published() {
   local name=${1##*/}
   local published="$root/artifacts/published/$name"
@@ -75,7 +75,7 @@ publish_if_stale() {
     return
   fi
 
-  # Two that are started at once, as in the terminals of a tutorial: one builds, the other waits for it.
+  # If two commands start at the same time, as in a tutorial's terminals, one builds and the other waits.
   mkdir -p "${2%/*}"
   (
     if command -v flock >/dev/null; then
@@ -86,8 +86,8 @@ publish_if_stale() {
 }
 
 # is_current FILE FOLDER
-# Whether nothing that a build reads is newer than a file: the sources, and the folder of the project. A source that was deleted
-# has made its folder newer.
+# Succeeds if no build input, including the project's folder, is newer than FILE. Deleting a source file updates the
+# timestamp of its folder.
 is_current() {
   [[ -f $1 ]] || return 1
   [[ -z $(find "$root/src" "$root/$2" "$root/docs" "$root/eng" "$root"/Directory.*.{props,targets} "$root/global.json" -newer "$1" -print -quit 2>/dev/null) ]]

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Types commands into a terminal beside a cluster that runs, and draws what they say, as they said it, to docs/pictures.
-# With names, only those: eng/pictures.sh status doctor. It needs tmux, and the ports 8080 to 8082.
+# Runs commands in a terminal against a live cluster, and renders their output as SVG files in docs/pictures. To render
+# only some, name them: eng/pictures.sh status doctor. Requires tmux and the ports 8080 to 8082.
 set -euo pipefail
 
 # shellcheck source=eng/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-command -v tmux >/dev/null || { echo "This needs tmux." >&2; exit 1; }
+command -v tmux >/dev/null || { echo "This script requires tmux." >&2; exit 1; }
 "$root/graft" --version >/dev/null
 
 place=$(mktemp -d)
@@ -20,7 +20,7 @@ chmod +x "$place/bin/graft"
 PATH=$place/bin:$PATH
 cd "$place"
 
-# start N: a node in the background, once it's ready.
+# start N: starts a node in the background, and waits until it is ready.
 start() {
   : >"n$1.txt"
   graft start "127.0.0.1:808$(($1 - 1))" -c 127.0.0.1:8080 --name "n$1" >"n$1.txt" 2>&1 &
@@ -31,7 +31,7 @@ start() {
   done
 }
 
-# Each has a server of its own: one that was told to end may still be there when the next is asked for.
+# Each terminal has its own tmux server, because the previous server may still be shutting down.
 in_terminal() { tmux -S "$place/tmux$terminals" "$@"; }
 
 open() {
@@ -41,22 +41,22 @@ open() {
   prompted '$'
 }
 
-# Until the last line is this, and nothing else.
+# Waits until the last line is exactly this text.
 prompted() {
   until [[ $(in_terminal capture-pane -p | sed '/^ *$/d' | tail -n 1 | sed 's/ *$//') == "$1" ]]; do sleep 0.1; done
 }
 
-# A semicolon at the end would be tmux's own.
+# tmux would interpret a trailing semicolon as a command separator.
 type_in() {
   in_terminal send-keys -l "${1/%;/\\;}"
   in_terminal send-keys Enter
 }
 
-# draw NAME TITLE: what the terminal shows, with its colours, without the prompt behind it.
+# draw NAME TITLE: renders the terminal's contents in color, without the final prompt.
 draw() {
   in_terminal capture-pane -e -p | awk -v title="$2" '
     function escape(text) { gsub(/&/, "\\&amp;", text); gsub(/</, "\\&lt;", text); gsub(/>/, "\\&gt;", text); return text }
-    # The text that is left of a line, in pieces of one look each.
+    # Splits the rest of a line into spans of one style each.
     function painted(text,   out, code) {
       out = ""
       while (match(text, /\033\[[0-9;]*m/)) {
@@ -99,7 +99,7 @@ draw() {
   echo "docs/pictures/$1.svg"
 }
 
-# shot NAME TITLE COMMAND: one that ends by itself.
+# shot NAME TITLE COMMAND: renders a command that exits without input.
 shot() {
   wanted "$1" || return 0
   open
@@ -122,7 +122,7 @@ graft command -q "
 
 shot status "graft status: three nodes, all well" "graft status"
 shot member-plan "graft member remove, as a plan: what the cluster could lose before and afterwards" "graft member remove n3 --dry-run"
-# A server that has just begun is still compiling what it runs.
+# A server that has just started is still JIT-compiling.
 if wanted bench; then
   graft bench --clients 32 --duration 20s >/dev/null 2>&1
 fi
@@ -156,7 +156,7 @@ if wanted status-watch; then
   wait $!
 fi
 
-# Unknown to the shell, which would say that it was killed.
+# Disowned, so that the shell doesn't report the kill.
 lose() {
   disown "${nodes[$1]}"
   kill -9 "${nodes[$1]}"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # here, name and part are the sourcing script's
-# What the rivals from etcd share: where Debian puts its sources, what is missing, and how one is built.
-# Set by who sources it: here (the folder with main.go), name (of the program) and part (of etcd) that is measured.
+# shellcheck disable=SC2154 # The sourcing script sets here, name and part.
+# Shared by the etcd comparison benchmarks: locates Debian's etcd sources, checks the prerequisites, and builds. The
+# sourcing script sets here (the directory of main.go), name (the program) and part (the etcd package to measure).
 
 readonly gopath=/usr/share/gocode
 readonly library=$gopath/src/go.etcd.io/etcd
@@ -10,11 +10,11 @@ readonly program=$here/../../artifacts/$name/rival
 
 install_packages() {
   if ! command -v apt-get >/dev/null; then
-    echo "--install works with apt-get only, and there is none on the PATH. Install ${packages[*]} by other means." >&2
+    echo "--install requires apt-get, which is not on the PATH. Install ${packages[*]} manually." >&2
     exit 3
   fi
   if ((EUID != 0)); then
-    echo "--install has to be run as root: apt-get installs ${packages[*]} for the whole machine." >&2
+    echo "--install must be run as root, because apt-get installs ${packages[*]} system-wide." >&2
     exit 3
   fi
   apt-get update
@@ -36,7 +36,7 @@ require_packages() {
 build() {
   if [[ ! -x $program || $here/main.go -nt $program ]]; then
     mkdir -p "$(dirname "$program")"
-    # Only what is installed is built: no module is looked for on the network.
+    # Builds from installed sources only, without downloading modules.
     (cd "$here" && GO111MODULE=off GOPATH=$gopath GOFLAGS='' go build -o "$program" main.go)
   fi
 }
@@ -48,7 +48,7 @@ etcd_version() {
   echo "etcd $part $etcd ($1), ${go/go/Go }"
 }
 
-# Answers the options that every rival has, or runs the program.
+# Handles the common options, or runs the program.
 run_rival() {
   local description=$1
   shift

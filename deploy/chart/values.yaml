@@ -1,25 +1,25 @@
-# There is no published image: ./package image makes one.
+# There is no published image. Build one with ./package image.
 image: graft:0.3.0
 
-# The secret that the nodes prove to each other, in its key 'secret'. Make it first:
+# The Secret whose key 'secret' contains the cluster secret. Create it before you install the chart:
 #   kubectl create secret generic graft --from-literal=secret="$(openssl rand -hex 32)"
 secretName: graft
 
-# A secret with tls.crt, tls.key and ca.crt, as cert-manager makes them; empty for no TLS. The certificate is for all names
-# of the nodes and services (docs/operations/kubernetes.md).
+# A Secret with tls.crt, tls.key and ca.crt, as cert-manager creates it. Leave empty to disable TLS. The certificate
+# must cover all node and service names (docs/operations/kubernetes.md).
 tlsSecretName: ""
 
-# An odd number. To make it smaller, take the nodes out of the cluster first (docs/operations/kubernetes.md).
+# Use an odd number. Before you scale down, remove the nodes from the cluster (docs/operations/kubernetes.md).
 replicas: 3
 
 storage: 10Gi
-# Empty for the default of the Kubernetes cluster.
+# Leave empty to use the default storage class.
 storageClass: ""
 
 cpu: 100m
 memory: 256Mi
-# Large requests and long answers take up to 1 GiB together.
+# Large requests and responses can use up to 1 GiB in total.
 memoryLimit: 2Gi
 
-# As the cluster's DNS is called.
+# The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local

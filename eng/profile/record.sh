@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Records what a node does under load, and makes of it the profiles with which the graft command is compiled ahead:
+# Profiles a node under load, and generates the profiles that are used to precompile the graft command:
 #   eng/profile/record.sh
-# Run it after large changes to the way of a write or a read. Old profiles do no harm: what is gone is left out.
+# Run this after large changes to the write or read path. An outdated profile is harmless: missing methods are skipped.
 set -euo pipefail
 
 # shellcheck source=eng/common.sh
@@ -31,8 +31,8 @@ start_node() {
   address=$(sed -n '1s/.*"address":"\([^"]*\)".*/\1/p' "$work/$name.json")
 }
 
-# All code of this node is compiled when it's called, counts its branches, and stays like that. The keywords are those of
-# modules, compiled methods, types, details of methods and counts.
+# This node JIT-compiles all code with instrumentation and never recompiles it. The event keywords select modules,
+# compiled methods, types, method details and instrumentation counts.
 start_node recorded DOTNET_ReadyToRun=0 DOTNET_TieredPGO=1 DOTNET_TieredPGO_InstrumentOnlyHotCode=0 DOTNET_TC_CallCounting=0 \
   DOTNET_EnableEventPipe=1 DOTNET_EventPipeOutputPath="$work/node.nettrace" DOTNET_EventPipeCircularMB=512 \
   DOTNET_EventPipeConfig=Microsoft-Windows-DotNETRuntime:0x1F000080018:5 --bootstrap
@@ -55,7 +55,7 @@ load
 "${graft[@]}" leader "$second" -c "$recorded"
 load
 
-# The counts are written when the process ends.
+# The counts are written when the process exits.
 kill "${nodes[0]}"
 wait "${nodes[0]}" || true
 dotnet run --project "$root/eng/profile" --configuration Release -p:RunAnalyzers=false -- \

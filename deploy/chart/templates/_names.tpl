@@ -1,4 +1,4 @@
-{{/* The nodes that the cluster begins with. Others that are added later ask these, or are found by them. */}}
+{{/* The cluster's initial nodes. Nodes that are added later use these addresses to join. */}}
 {{- define "graft.cluster" -}}
 {{ .Release.Name }}-0.{{ .Release.Name }}:8080
 {{- if gt (int .Values.replicas) 1 -}}

@@ -1,7 +1,7 @@
 {{- if .Release.IsInstall }}
-# Founds the cluster, once: an upgrade of the release doesn't have this job. It waits until all nodes have said that they
-# have no data. For Argo CD each upgrade is an installation. There the annotations have the job deleted and made again, as
-# it can't be changed; if there is a cluster, it does nothing.
+# Bootstraps the cluster on installation; upgrades don't include this job. The job waits until all nodes report that
+# they have no data. Argo CD treats every upgrade as an installation, and a Job is immutable, so the annotations make
+# Argo CD delete and recreate the job. If the cluster already exists, the job does nothing.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,4 +1,4 @@
-# Three nodes can lose one, so no more than one is taken away on purpose.
+# Three nodes tolerate one failure, so allow only one voluntary disruption at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

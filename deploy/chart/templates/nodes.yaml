@@ -5,7 +5,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}
   replicas: {{ .Values.replicas }}
-  # After an outage of all nodes none is ready before a majority runs: one after the other they would wait for ever.
+  # After a full outage, no node is ready until a majority is running, so an ordered start would wait forever.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: {{ .Release.Name }} }
@@ -14,7 +14,7 @@ spec:
       labels: { app: {{ .Release.Name }} }
     spec:
       terminationGracePeriodSeconds: 30
-      # They would be variables that begin with GRAFT_, as the settings do.
+      # Service links would create environment variables that begin with GRAFT_, like Graft's settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -33,8 +33,9 @@ spec:
       containers:
         - name: graft
           image: {{ .Values.image }}
-          # The same for every pod and at every start. A node without data joins the cluster, or waits until there is one. It never founds one: the others may only be
-          # unreachable. A node that has data belongs to its cluster, whatever is said here.
+          # The command is the same for every pod and every start. A node without data joins the cluster, or waits until
+          # one exists. The node never bootstraps a cluster, because the other nodes may only be unreachable. A node
+          # with data stays in its cluster regardless of these flags.
           command: ["/bin/sh", "-c"]
           args:
             - |
@@ -44,12 +45,12 @@ spec:
                 --allow-host "{{ .Release.Name }}-client.$NAMESPACE.svc.{{ .Values.clusterDomain }}" \
                 --cluster {{ include "graft.cluster" . }} \
                 --secret-file /secret/secret
-          # All but the namespace and the delay are for commands too: kubectl exec {{ .Release.Name }}-0 -- graft status
+          # All but the namespace and the delay also apply to the CLI: kubectl exec {{ .Release.Name }}-0 -- graft status
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: GRAFT_CLUSTER, value: "{{ include "graft.cluster" . }}" }
             - { name: GRAFT_SECRET_FILE, value: /secret/secret }
-            # Clients are sent here for a moment after the pod was told to stop.
+            # Kubernetes keeps routing clients to the pod for a moment after it begins to terminate.
             - { name: GRAFT_STOP_DELAY, value: 5s }
             {{- if .Values.tlsSecretName }}
             - { name: GRAFT_CA, value: /tls/ca.crt }
@@ -58,7 +59,7 @@ spec:
             {{- end }}
           ports:
             - { name: graft, containerPort: 8080 }
-          # Alive while it waits for a cluster or copies a large database, and ready once it serves.
+          # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
           livenessProbe:
             httpGet:
               path: /livez

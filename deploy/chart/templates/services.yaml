@@ -1,4 +1,5 @@
-# Names of the nodes: {{ .Release.Name }}-0.{{ .Release.Name }} and so on. They find each other before they are ready.
+# DNS names for the nodes: {{ .Release.Name }}-0.{{ .Release.Name }} and so on.
+# The names resolve before the pods are ready, so that the nodes can find each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +12,8 @@ spec:
   ports:
     - { name: graft, port: 8080, targetPort: graft }
 ---
-# For clients: all nodes that are ready. Each of them takes reads and writes. From another namespace it's {{ .Release.Name }}-client.NAMESPACE.
+# The service for clients. It selects all ready nodes, each of which accepts reads and writes.
+# From another namespace, use {{ .Release.Name }}-client.NAMESPACE.
 apiVersion: v1
 kind: Service
 metadata:
