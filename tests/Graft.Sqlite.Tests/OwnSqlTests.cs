@@ -67,8 +67,8 @@ public sealed class OwnSqlTests
     {
         await using TestDatabase database = await OpenAsync(3);
 
-        // This table shadows the table-valued function that Graft uses to find foreign keys. Rule set 4 reserves its
-        // name, but an upgraded database can still contain it.
+        // This table shadows the table-valued function that Graft uses to find foreign keys, which makes the check
+        // fail until the upgrade to rule set 4.
         await database.ExecuteAsync($"{Cities}; CREATE TABLE pragma_foreign_key_list(a)");
         if (rules == 4)
         {
@@ -85,9 +85,12 @@ public sealed class OwnSqlTests
             TestDatabase.Request("INSERT INTO city VALUES ('nowhere')")
         );
 
-        Assert.Contains("pragma_foreign_key_list", answers[1].Refusal?.Message, StringComparison.Ordinal);
+        Assert.Equal(
+            rules == 3 ? true : null,
+            answers[1].Refusal?.Message.Contains("pragma_foreign_key_list", StringComparison.Ordinal)
+        );
         Assert.Equal(ResultCode.ConstraintForeignKey, answers[3].FirstFailure?.Code);
-        Assert.Equal("1\n3", await database.RowsAsync("SELECT a FROM other"));
+        Assert.Equal(rules == 3 ? "1\n3" : "1\n2\n3", await database.RowsAsync("SELECT a FROM other"));
     }
 
     [Theory]

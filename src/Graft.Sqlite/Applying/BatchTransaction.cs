@@ -374,7 +374,7 @@ internal sealed partial class BatchTransaction(
         {
             if (entry.NeedsIndexes)
             {
-                entry.Unbuilt = IndexRepair.Rebuild(session.Connection);
+                entry.Unbuilt = IndexRepair.Rebuild(session.Connection, session.Rules);
             }
 
             return entry.Kind == SqlCommandKind.Transaction

@@ -56,7 +56,7 @@ internal sealed partial class EntryExecutor
 
     private void EachBrokenRow(bool skipsMissingTables, Action<string, ForeignKeyViolation, string> onViolation)
     {
-        foreach (string name in TableShape.Column(session.Connection, BrokenKeys.Tables))
+        foreach (string name in TableShape.Column(session.Connection, BrokenKeys.Tables(session.Rules)))
         {
             var counted = new Dictionary<string, long>(StringComparer.Ordinal);
             string folded = NameText.Fold(name);
@@ -80,7 +80,7 @@ internal sealed partial class EntryExecutor
                 continue;
             }
 
-            ReferringTable table = ReferringTable.Read(session.Connection, name);
+            ReferringTable table = ReferringTable.Read(session.Connection, name, session.Rules);
             foreach (ReferringTable.Reference reference in table.References)
             {
                 if (skipsMissingTables && !HasTable(reference.Parent))
@@ -108,7 +108,7 @@ internal sealed partial class EntryExecutor
     // Removes from the dictionary the rows that still exist in the table.
     private void ForgetRowsOf(string name, Dictionary<ulong, ulong> rows)
     {
-        ReferringTable table = ReferringTable.Read(session.Connection, name);
+        ReferringTable table = ReferringTable.Read(session.Connection, name, session.Rules);
         ReadRows(table.Keys, row =>
         {
             PayForHash(row, table.KeyColumns);

@@ -213,10 +213,7 @@ internal sealed partial class EntryExecutor
         {
             Refuse(ResultCode.Authorization, $"{Refusals.Own}. Nothing of the request has taken effect");
         }
-        else if (
-            _traits.HasFlag(StatementTraits.ChangesSchema)
-            && (session.FindReservedName() ?? session.FindKeyToOwnTable()) is { } reason
-        )
+        else if (_traits.HasFlag(StatementTraits.ChangesSchema) && session.FindKeyToOwnTable() is { } reason)
         {
             Refuse(ResultCode.Authorization, $"{reason}. Nothing of the request has taken effect");
         }

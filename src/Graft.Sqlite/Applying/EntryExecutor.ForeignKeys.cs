@@ -130,7 +130,7 @@ internal sealed partial class EntryExecutor
     private Dictionary<string, long> CountBrokenKeys(bool skipsMissingTables)
     {
         var broken = new Dictionary<string, long>(StringComparer.OrdinalIgnoreCase);
-        foreach (string table in TableShape.Column(session.Connection, BrokenKeys.Tables))
+        foreach (string table in TableShape.Column(session.Connection, BrokenKeys.Tables(session.Rules)))
         {
             if (Refusal is not null)
             {

@@ -15,19 +15,22 @@ internal sealed record ReferringTable(
     /// <summary>Reads a table's foreign keys from the schema.</summary>
     /// <param name="connection">The connection to read from.</param>
     /// <param name="name">A table whose foreign keys SQLite can check.</param>
-    internal static ReferringTable Read(SqliteConnection connection, string name)
+    /// <param name="rules">The active rule set.</param>
+    internal static ReferringTable Read(SqliteConnection connection, string name, SqlRules rules)
     {
-        List<string> key = PrimaryKeyOf(connection, name);
+        string schema = PragmaFunctions.Qualifier(rules);
+        List<string> key = PrimaryKeyOf(connection, schema, name);
         string[] columns =
             key.Count > 0 ? [.. key.Select(TableShape.Quoted)]
-            : TableShape.RowIdOf(connection, name) is { } rowId ? [rowId]
+            : TableShape.RowIdOf(connection, name, rules) is { } rowId ? [rowId]
             : ["NULL"];
         string keys = string.Join(", ", columns.Select(static column => column == "NULL" ? column : $"c.{column}"));
         string from = $"FROM main.{TableShape.Quoted(name)} AS c";
 
         var references = new List<Reference>();
         using SqliteStatement list = connection.Prepare(
-            $"SELECT id, \"table\", \"from\", \"to\" FROM pragma_foreign_key_list({Literal(name)}) ORDER BY id, seq"
+            $"SELECT id, \"table\", \"from\", \"to\" FROM {schema}pragma_foreign_key_list({Literal(name)}) "
+                + "ORDER BY id, seq"
         );
         var parts = new List<(long Id, string Parent, string From, string? To)>();
         while (list.StepOrThrow())
@@ -42,7 +45,7 @@ internal sealed record ReferringTable(
             string parent = pairs[0].Parent;
             string[] own = [.. pairs.Select(static pair => $"c.{TableShape.Quoted(pair.From)}")];
             string isSet = string.Join(" AND ", own.Select(static column => $"{column} IS NOT NULL"));
-            string where = isSet + Missing(connection, parent, pairs, own);
+            string where = isSet + Missing(connection, schema, parent, pairs, own);
             references.Add(
                 new Reference(
                     parent,
@@ -60,26 +63,30 @@ internal sealed record ReferringTable(
     // (https://sqlite.org/foreignkeys.html#fk_indexes). The unary plus removes the child column's affinity.
     private static string Missing(
         SqliteConnection connection,
+        string schema,
         string parent,
         (long Id, string Parent, string From, string? To)[] pairs,
         string[] own
     )
     {
-        if (connection.Scalar($"SELECT 1 FROM pragma_table_info({Literal(parent)})") is null)
+        if (connection.Scalar($"SELECT 1 FROM {schema}pragma_table_info({Literal(parent)})") is null)
         {
             return "";
         }
 
         List<string> key = pairs[0].To is null
-            ? PrimaryKeyOf(connection, parent)
+            ? PrimaryKeyOf(connection, schema, parent)
             : [.. pairs.Select(static pair => pair.To!)];
         IEnumerable<string> same = key.Zip(own, static (to, column) => $"p.{TableShape.Quoted(to)}=+{column}");
         return $" AND NOT EXISTS (SELECT 1 FROM main.{TableShape.Quoted(parent)} AS p"
             + $" WHERE {string.Join(" AND ", same)})";
     }
 
-    private static List<string> PrimaryKeyOf(SqliteConnection connection, string table) =>
-        TableShape.Column(connection, $"SELECT name FROM pragma_table_info({Literal(table)}) WHERE pk>0 ORDER BY pk");
+    private static List<string> PrimaryKeyOf(SqliteConnection connection, string schema, string table) =>
+        TableShape.Column(
+            connection,
+            $"SELECT name FROM {schema}pragma_table_info({Literal(table)}) WHERE pk>0 ORDER BY pk"
+        );
 
     private static string Text(SqliteStatement row, int column) => NameText.Of(row.Bytes(column));
 

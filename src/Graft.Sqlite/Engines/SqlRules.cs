@@ -122,7 +122,8 @@ internal sealed record SqlRules
         BoundsTriggerMemory = true,
         MatchesShadowTablesByModule = true,
         RejectsKeysToOwnTables = true,
-        ReservesPragmaNames = true,
+        QualifiesPragmaFunctions = true,
+        LoadsUncheckableIndexes = true,
         GuardsShadowTables = true,
         ChecksColumnCalls = true,
         ChargesForLongTokens = true,
@@ -232,10 +233,16 @@ internal sealed record SqlRules
     public bool RejectsKeysToOwnTables { get; init; }
 
     /// <summary>
-    /// No schema object may be named like a pragma function that Graft uses (<see cref="PragmaNames"/>). Sets 1 to 3
-    /// accept such names.
+    /// A table named like a pragma function doesn't affect Graft's own SQL (<see cref="PragmaFunctions"/>). Under sets
+    /// 1 to 3 such a table can make a request or a load fail.
     /// </summary>
-    public bool ReservesPragmaNames { get; init; }
+    public bool QualifiesPragmaFunctions { get; init; }
+
+    /// <summary>
+    /// A load accepts a full-text index that SQLite can't compare with its content, for example because the index names
+    /// an unknown <c>uncompress</c> function. Set 3 rejects such a database as corrupt.
+    /// </summary>
+    public bool LoadsUncheckableIndexes { get; init; }
 
     /// <summary>
     /// A write to a virtual table is rejected if a foreign key, index or trigger on a shadow table makes the write

@@ -24,6 +24,9 @@ internal sealed class VirtualTable
     /// </summary>
     internal bool IsStored => IsFullText || IsTree || _module == "GEOPOLY";
 
+    /// <summary>Whether the table is an FTS4 index that passes its content through the user's functions.</summary>
+    internal bool IsCompressed => _module == "FTS4" && _options.ContainsKey("compress");
+
     /// <summary>Whether the table is an R-tree, whose first column is the rowid.</summary>
     internal bool IsTree => _module is "RTREE" or "RTREE_I32";
 

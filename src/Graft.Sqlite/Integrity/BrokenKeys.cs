@@ -4,9 +4,11 @@ namespace Graft.Sqlite;
 internal static class BrokenKeys
 {
     /// <summary>A query for the tables that have foreign keys.</summary>
-    internal const string Tables =
-        "SELECT DISTINCT m.name FROM sqlite_master AS m, pragma_foreign_key_list(m.name) WHERE m.type='table'"
-        + " ORDER BY 1";
+    /// <param name="rules">The rule set of a replicated decision; null for any other use.</param>
+    internal static string Tables(SqlRules? rules) =>
+        "SELECT DISTINCT m.name FROM sqlite_master AS m, "
+        + $"{PragmaFunctions.Qualifier(rules)}pragma_foreign_key_list(m.name)"
+        + " WHERE m.type='table' ORDER BY 1";
 
     /// <summary>Checks all tables.</summary>
     /// <returns>
@@ -15,7 +17,7 @@ internal static class BrokenKeys
     internal static IReadOnlyList<string> Find(SqliteConnection connection)
     {
         var found = new List<string>();
-        foreach (string table in TableShape.Column(connection, Tables))
+        foreach (string table in TableShape.Column(connection, Tables(rules: null)))
         {
             Dictionary<string, long> parents = new(StringComparer.Ordinal);
             try

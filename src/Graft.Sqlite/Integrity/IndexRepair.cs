@@ -17,14 +17,6 @@ internal static class IndexRepair
     private const string InTable = "row not in PRIMARY KEY order for ";
     private const string Imprecise = " stores an imprecise floating-point value for row ";
 
-    // Primary keys come first: in a WITHOUT ROWID table, the primary key index is the table itself, on which the other
-    // indexes depend.
-    private const string Indexes = """
-        SELECT i.name, m.name FROM sqlite_master AS m, pragma_index_list(m.name) AS i
-        WHERE m.type='table' AND m.name NOT LIKE '\_graft\_%' ESCAPE '\'
-        ORDER BY m.name, i.origin='pk' DESC, i.name
-        """;
-
     private const string Sequences = "FROM sqlite_master WHERE name='sqlite_sequence' COLLATE NOCASE";
 
     /// <summary>
@@ -57,10 +49,10 @@ internal static class IndexRepair
     /// <summary>Rebuilds all user indexes. Any that cannot be rebuilt are left unchanged.</summary>
     /// <returns>The reason for the first failure; null if all indexes were rebuilt.</returns>
     /// <exception cref="SqliteException">A table could not be read, or an index could not be written.</exception>
-    internal static string? Rebuild(SqliteConnection connection)
+    internal static string? Rebuild(SqliteConnection connection, SqlRules rules)
     {
         string? reason = null;
-        foreach ((string index, string table) in ReadIndexes(connection))
+        foreach ((string index, string table) in ReadIndexes(connection, rules))
         {
             try
             {
@@ -83,6 +75,7 @@ internal static class IndexRepair
     /// Runs a full check of an imported database, which includes comparing indexes with their tables.
     /// </summary>
     /// <param name="loaded">The database.</param>
+    /// <param name="rules">The active rule set.</param>
     /// <param name="builds">
     /// Whether to rebuild inconsistent indexes. If false, they cause the database to be rejected.
     /// </param>
@@ -91,15 +84,15 @@ internal static class IndexRepair
     /// The reason for rejecting the database, which depends only on the file's bytes; null if the database is accepted.
     /// </returns>
     /// <exception cref="SqliteException">The database could not be read.</exception>
-    internal static string? FindReason(SqliteConnection loaded, bool builds, out bool hasBuilt)
+    internal static string? FindReason(SqliteConnection loaded, SqlRules rules, bool builds, out bool hasBuilt)
     {
         hasBuilt = false;
-        if (FindLacking(loaded) is { } lacking)
+        if (FindLacking(loaded, rules) is { } lacking)
         {
             return lacking;
         }
 
-        List<string> faults = IntegrityCheck.Faults(loaded, isStrict: true);
+        List<string> faults = IntegrityCheck.Faults(loaded, imported: rules);
         if (faults.Count == 0)
         {
             return null;
@@ -118,9 +111,9 @@ internal static class IndexRepair
         hasBuilt = true;
         loaded.Execute("PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF");
         RebuildFullTextIndexes(loaded, faults);
-        return Rebuild(loaded)
+        return Rebuild(loaded, rules)
             ?? (
-                IntegrityCheck.Verdict(loaded, "integrity_check", isStrict: true) is { } left
+                IntegrityCheck.Verdict(loaded, "integrity_check", imported: rules) is { } left
                     ? $"the database is damaged: {left}"
                     : null
             );
@@ -159,9 +152,9 @@ internal static class IndexRepair
     /// <c>sqlite_sequence</c> table.
     /// </summary>
     /// <returns>A description; null if nothing is missing.</returns>
-    internal static string? FindLacking(SqliteConnection loaded)
+    internal static string? FindLacking(SqliteConnection loaded, SqlRules rules)
     {
-        foreach ((string index, string table) in ReadIndexes(loaded))
+        foreach ((string index, string table) in ReadIndexes(loaded, rules))
         {
             int code = loaded.TryPrepare(
                 Encoding.Latin1.GetBytes(Reindex(index)),
@@ -184,8 +177,10 @@ internal static class IndexRepair
                 : loaded.Scalar(
                     $"SELECT name='sqlite_sequence' AND type='table' AND sql NOT LIKE 'CREATE VIRTUAL%' {Sequences}"
                 ) == "1"
-                    && loaded.Scalar("SELECT count(*) FROM pragma_table_xinfo('sqlite_sequence')") == "2"
-                    && TableShape.RowIdOf(loaded, "sqlite_sequence") is not null;
+                    && loaded.Scalar(
+                        $"SELECT count(*) FROM {PragmaFunctions.Qualifier(rules)}pragma_table_xinfo('sqlite_sequence')"
+                    ) == "2"
+                    && TableShape.RowIdOf(loaded, "sqlite_sequence", rules) is not null;
         return isValid
             ? null
             : "the table sqlite_sequence isn't as SQLite makes it, with the columns name and seq, and no row could be "
@@ -234,10 +229,21 @@ internal static class IndexRepair
     // The schema qualifier keeps SQLite from reading the name as a collation.
     private static string Reindex(string index) => $"REINDEX main.{TableShape.Quoted(index)}";
 
-    private static List<(string Index, string Table)> ReadIndexes(SqliteConnection connection)
+    // Primary keys come first: in a WITHOUT ROWID table, the primary key index is the table itself, on which the other
+    // indexes depend.
+    private static string Indexes(SqlRules rules) =>
+        $"""
+            SELECT i.name, m.name FROM sqlite_master AS m, {PragmaFunctions.Qualifier(
+                rules
+            )}pragma_index_list(m.name) AS i
+            WHERE m.type='table' AND m.name NOT LIKE '\_graft\_%' ESCAPE '\'
+            ORDER BY m.name, i.origin='pk' DESC, i.name
+            """;
+
+    private static List<(string Index, string Table)> ReadIndexes(SqliteConnection connection, SqlRules rules)
     {
         var indexes = new List<(string, string)>();
-        using SqliteStatement read = connection.Prepare(Indexes);
+        using SqliteStatement read = connection.Prepare(Indexes(rules));
         while (read.StepOrThrow())
         {
             indexes.Add((RawText.Of(read, 0), RawText.Of(read, 1)));

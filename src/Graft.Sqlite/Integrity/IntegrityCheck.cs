@@ -15,13 +15,16 @@ internal static class IntegrityCheck
     /// </remarks>
     /// <param name="connection">The database.</param>
     /// <param name="check">The pragma to run. The quick check does not compare indexes with their tables.</param>
-    /// <param name="isStrict">
-    /// For an imported database: a mismatched full-text index also counts if it stores its own content, and all pages
-    /// are checked (<see cref="PageCheck"/>).
+    /// <param name="imported">
+    /// For an imported database, the rule set: a mismatched full-text index then also counts if it stores its own
+    /// content, and all pages are checked (<see cref="PageCheck"/>).
     /// </param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
-    internal static string? Verdict(SqliteConnection connection, string check = "quick_check", bool isStrict = false) =>
-        FaultsOf(connection, check, isStrict, maxFaults: 1).FirstOrDefault();
+    internal static string? Verdict(
+        SqliteConnection connection,
+        string check = "quick_check",
+        SqlRules? imported = null
+    ) => FaultsOf(connection, check, imported, maxFaults: 1).FirstOrDefault();
 
     /// <summary>
     /// Returns the first problem that SQL rules 1 and 2 find in a loaded database. This behavior must not change.
@@ -34,13 +37,13 @@ internal static class IntegrityCheck
     /// The check could not be run, or a column's expression failed for a row.
     /// </exception>
     internal static string? EarlierVerdict(SqliteConnection connection, bool opensAll) =>
-        FaultsOfTables(connection, "quick_check", isStrict: false, opensAll, computesAll: true, maxFaults: 1)
+        FaultsOfTables(connection, "quick_check", imported: null, opensAll, computesAll: true, maxFaults: 1)
             .FirstOrDefault();
 
     /// <summary>Returns as many problems as SQLite reports in one run, including those in indexes.</summary>
     /// <inheritdoc cref="Verdict" path="/exception"/>
-    internal static List<string> Faults(SqliteConnection connection, bool isStrict = false) =>
-        FaultsOf(connection, "integrity_check", isStrict, maxFaults: int.MaxValue);
+    internal static List<string> Faults(SqliteConnection connection, SqlRules? imported = null) =>
+        FaultsOf(connection, "integrity_check", imported, maxFaults: int.MaxValue);
 
     /// <summary>Whether a line of output concerns a full-text index.</summary>
     /// <remarks>
@@ -56,17 +59,17 @@ internal static class IntegrityCheck
         $"{fault}:".Contains($" table main.{RawText.Readable(table.Name)}:", StringComparison.Ordinal)
         || fault.EndsWith($" table \"{RawText.Readable(table.Name)}\"", StringComparison.Ordinal);
 
-    private static List<string> FaultsOf(SqliteConnection connection, string check, bool isStrict, int maxFaults)
+    private static List<string> FaultsOf(SqliteConnection connection, string check, SqlRules? imported, int maxFaults)
     {
         List<string> faults = FaultsOfTables(
             connection,
             check,
-            isStrict,
+            imported,
             opensAll: false,
             computesAll: false,
             maxFaults
         );
-        if (isStrict && faults.Count < maxFaults && PageCheck.FindMissed(connection) is { } missed)
+        if (imported is not null && faults.Count < maxFaults && PageCheck.FindMissed(connection) is { } missed)
         {
             faults.Add(missed);
         }
@@ -77,7 +80,7 @@ internal static class IntegrityCheck
     private static List<string> FaultsOfTables(
         SqliteConnection connection,
         string check,
-        bool isStrict,
+        SqlRules? imported,
         bool opensAll,
         bool computesAll,
         int maxFaults
@@ -86,7 +89,7 @@ internal static class IntegrityCheck
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
-            return Read(connection, check, isStrict, maxFaults);
+            return Read(connection, check, imported, maxFaults);
         }
         catch (SqliteException exception) when (!opensAll && ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
@@ -102,7 +105,7 @@ internal static class IntegrityCheck
                             + "'[0-9]*' UNION ALL SELECT 'sqlite_master'"
                     )
                     .SelectMany(table =>
-                        ReadTable(connection, $"{check}({TableShape.Quoted(table)})", isStrict, computesAll, maxFaults)
+                        ReadTable(connection, $"{check}({TableShape.Quoted(table)})", imported, computesAll, maxFaults)
                     )
                     .Take(maxFaults),
             ];
@@ -118,14 +121,14 @@ internal static class IntegrityCheck
     private static List<string> ReadTable(
         SqliteConnection connection,
         string check,
-        bool isStrict,
+        SqlRules? imported,
         bool computesAll,
         int maxFaults
     )
     {
         try
         {
-            return Read(connection, check, isStrict, maxFaults);
+            return Read(connection, check, imported, maxFaults);
         }
         catch (SqliteException failed) when (!computesAll && ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
@@ -133,7 +136,7 @@ internal static class IntegrityCheck
         }
     }
 
-    private static List<string> Read(SqliteConnection connection, string check, bool isStrict, int maxFaults)
+    private static List<string> Read(SqliteConnection connection, string check, SqlRules? imported, int maxFaults)
     {
         var faults = new List<string>();
         var reads = ReadErrorWatch.Start();
@@ -146,7 +149,7 @@ internal static class IntegrityCheck
                 if (
                     line != "ok"
                     && !line.StartsWith("NULL value in ", StringComparison.Ordinal)
-                    && (!IsFullTextFault(line) || (isStrict && !IsOfOtherContent(connection, line)))
+                    && (!IsFullTextFault(line) || (imported is not null && IsMismatch(connection, line, imported)))
                 )
                 {
                     faults.Add(line);
@@ -163,8 +166,16 @@ internal static class IntegrityCheck
         return faults;
     }
 
-    private static bool IsOfOtherContent(SqliteConnection connection, string line) =>
-        DumpedTable
+    // Whether a line about a full-text index shows that the index differs from the content that it stores. An ordinary
+    // SQL error during the check, such as an unknown function, shows nothing about the file. Neither does a mismatch
+    // with compressed content, because the user's uncompress function need not return the original text.
+    private static bool IsMismatch(SqliteConnection connection, string line, SqlRules rules) =>
+        !(rules.LoadsUncheckableIndexes && line.EndsWith(": SQL logic error", StringComparison.Ordinal))
+        && !DumpedTable
             .ReadAll(connection)
-            .Exists(table => table.Virtual?.Content is not null && IsFullTextFault(line, table));
+            .Exists(table =>
+                table.Virtual is { } index
+                && (index.Content is not null || (rules.LoadsUncheckableIndexes && index.IsCompressed))
+                && IsFullTextFault(line, table)
+            );
 }

@@ -138,7 +138,8 @@ public sealed class DatabaseFile : IDisposable
     /// Runs a full integrity check, including indexes. Returns the first problem found, or null if there is none.
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
-    public string? FindFault() => Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", isStrict: true));
+    public string? FindFault() =>
+        Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", imported: SqlRules.Newest));
 
     /// <summary>
     /// Returns the error with which nodes of this release would reject the file in
@@ -200,7 +201,7 @@ public sealed class DatabaseFile : IDisposable
             copy.Execute("PRAGMA journal_mode=DELETE");
             try
             {
-                IndexRepair.FindReason(copy, builds: true, out _);
+                IndexRepair.FindReason(copy, SqlRules.Newest, builds: true, out _);
             }
             catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
             {

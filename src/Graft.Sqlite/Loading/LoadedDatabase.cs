@@ -146,7 +146,7 @@ internal static class LoadedDatabase
     {
         hasBuilt = false;
         string? fault =
-            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, builds, out hasBuilt)
+            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, rules, builds, out hasBuilt)
             : IntegrityCheck.EarlierVerdict(loaded, opensAll: !rules.LeavesUnopenedIndexes) is { } verdict
                 ? $"the database is damaged: {verdict}"
             : null;
@@ -169,12 +169,11 @@ internal static class LoadedDatabase
                 .FirstOrDefault(static reason => reason is not null)
                 is { } unmetered
                 ? unmetered
-            : rules.ReservesPragmaNames && PragmaNames.FindConflict(SchemaObject.ReadAll(loaded)) is { } reserved
-                ? reserved
-            : rules.RejectsKeysToOwnTables && OwnTableReferences.Find(loaded, SchemaObject.ReadAll(loaded)) is { } key
+            : rules.RejectsKeysToOwnTables
+            && OwnTableReferences.Find(loaded, SchemaObject.ReadAll(loaded), rules) is { } key
                 ? key
             : ForeignModule(loaded, rules) is { } module ? Refusals.Module(module)
-            : TableWithLastRowId(loaded) is { } table
+            : TableWithLastRowId(loaded, rules) is { } table
                 ? $"the table {table} has a row with the highest rowid, "
                     + $"{long.MaxValue.ToString(CultureInfo.InvariantCulture)}, behind which rowids are chosen at "
                     + $"random; give it another"
@@ -222,7 +221,7 @@ internal static class LoadedDatabase
         return null;
     }
 
-    private static string? TableWithLastRowId(SqliteConnection loaded)
+    private static string? TableWithLastRowId(SqliteConnection loaded, SqlRules rules)
     {
         var names = new List<string>();
         using (
@@ -240,7 +239,7 @@ internal static class LoadedDatabase
         foreach (string name in names)
         {
             if (
-                TableShape.RowIdOf(loaded, name) is { } rowId
+                TableShape.RowIdOf(loaded, name, rules) is { } rowId
                 && loaded.Scalar(
                     $"SELECT 1 FROM main.{TableShape.Quoted(name)} WHERE "
                         + $"{rowId}={long.MaxValue.ToString(CultureInfo.InvariantCulture)}"

@@ -37,10 +37,16 @@ internal sealed record InsertTarget(
     /// <param name="connection">A connection on which nothing is being prepared.</param>
     /// <param name="objects">The schema.</param>
     /// <param name="name">The case-folded table name.</param>
+    /// <param name="rules">The active rule set.</param>
     /// <returns>
     /// Null if the table does not exist, or if SQLite does not choose its rowids in the ordinary way.
     /// </returns>
-    internal static InsertTarget? Find(SqliteConnection connection, IReadOnlyList<SchemaObject> objects, string name)
+    internal static InsertTarget? Find(
+        SqliteConnection connection,
+        IReadOnlyList<SchemaObject> objects,
+        string name,
+        SqlRules rules
+    )
     {
         SchemaObject table = objects.FirstOrDefault(schemaObject =>
             schemaObject.Type.AsSpan().SequenceEqual("table"u8) && IsNamed(schemaObject.Name, name)
@@ -52,7 +58,7 @@ internal sealed record InsertTarget(
         }
 
         string exact = NameText.Of(table.Name);
-        if (TableShape.RowIdOf(connection, exact) is not { } rowId)
+        if (TableShape.RowIdOf(connection, exact, rules) is not { } rowId)
         {
             return null;
         }
@@ -60,7 +66,7 @@ internal sealed record InsertTarget(
         string literal = exact.Replace("'", "''", StringComparison.Ordinal);
         List<string> columns = TableShape.Column(
             connection,
-            $"SELECT name FROM pragma_table_xinfo('{literal}') WHERE hidden=0"
+            $"SELECT name FROM {PragmaFunctions.Qualifier(rules)}pragma_table_xinfo('{literal}') WHERE hidden=0"
         );
 
         // SQLite names the result column after the rowid's alias (generateColumnNames in select.c), or "rowid" if there
@@ -104,7 +110,7 @@ internal sealed record InsertTarget(
                 TableShape
                     .Column(
                         connection,
-                        $"SELECT 1 FROM pragma_foreign_key_list('{literal}') "
+                        $"SELECT 1 FROM {PragmaFunctions.Qualifier(rules)}pragma_foreign_key_list('{literal}') "
                             + $"WHERE on_delete='SET NULL' AND \"table\"='{literal}' COLLATE NOCASE"
                     )
                     .Count > 0,

@@ -7,16 +7,19 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal static class OwnTableReferences
 {
-    private const string Children = """
-        SELECT m.name FROM sqlite_master AS m, pragma_foreign_key_list(m.name) AS k
-        WHERE m.type='table' AND m.sql LIKE '%\_graft\_%' ESCAPE '\' AND k."table" LIKE '\_graft\_%' ESCAPE '\'
-        ORDER BY m.name
-        """;
+    private static string Children(SqlRules rules) =>
+        $"""
+            SELECT m.name FROM sqlite_master AS m, {PragmaFunctions.Qualifier(
+                rules
+            )}pragma_foreign_key_list(m.name) AS k
+            WHERE m.type='table' AND m.sql LIKE '%\_graft\_%' ESCAPE '\' AND k."table" LIKE '\_graft\_%' ESCAPE '\'
+            ORDER BY m.name
+            """;
 
     /// <summary>Returns the reason to reject a schema; null if no foreign key refers to an internal table.</summary>
-    internal static string? Find(SqliteConnection connection, IEnumerable<SchemaObject> objects) =>
+    internal static string? Find(SqliteConnection connection, IEnumerable<SchemaObject> objects, SqlRules rules) =>
         objects.Any(static one => !OwnNames.IsOurs(one.Name) && OwnNames.AreIn(one.Sql))
-        && connection.Scalar(Children) is { } table
+        && connection.Scalar(Children(rules)) is { } table
             ? $"a foreign key of the table {table} refers to an internal table of Graft; remove the foreign key"
             : null;
 }

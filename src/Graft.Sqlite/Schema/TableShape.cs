@@ -9,16 +9,21 @@ internal static class TableShape
     /// Returns a name by which the rowid can be read; null if the table has no rowid, or if columns shadow all three
     /// rowid names.
     /// </summary>
-    internal static string? RowIdOf(SqliteConnection connection, string table)
+    /// <param name="connection">The database.</param>
+    /// <param name="table">The table's name.</param>
+    /// <param name="rules">The rule set of a replicated decision; null for any other use.</param>
+    internal static string? RowIdOf(SqliteConnection connection, string table, SqlRules? rules = null)
     {
+        string schema = PragmaFunctions.Qualifier(rules);
+
         // In a WITHOUT ROWID table, the primary key index is the table itself and has no row in the schema.
         bool hasRowId =
             connection.Scalar(
-                $"SELECT 1 FROM pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS (SELECT "
-                    + "1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
+                $"SELECT 1 FROM {schema}pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS "
+                    + "(SELECT 1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
             )
             is null;
-        List<string> names = Column(connection, $"SELECT name FROM pragma_table_xinfo({Literal(table)})");
+        List<string> names = Column(connection, $"SELECT name FROM {schema}pragma_table_xinfo({Literal(table)})");
         return hasRowId
             ? RowIdNames.FirstOrDefault(name => !names.Contains(name, StringComparer.OrdinalIgnoreCase))
             : null;
@@ -26,7 +31,7 @@ internal static class TableShape
 
     /// <summary>Returns the names of the stored columns.</summary>
     internal static List<string> StoredColumns(SqliteConnection connection, string table) =>
-        Column(connection, $"SELECT name FROM pragma_table_xinfo({Literal(table)}) WHERE hidden IN (0, 3)");
+        Column(connection, $"SELECT name FROM temp.pragma_table_xinfo({Literal(table)}) WHERE hidden IN (0, 3)");
 
     /// <summary>Runs a query and returns the first column of every row.</summary>
     internal static List<string> Column(SqliteConnection connection, string sql)

@@ -94,7 +94,7 @@ internal sealed unsafe class IdSource : IDisposable
     {
         if (!_targets.TryGetValue(name, out InsertTarget? target))
         {
-            target = InsertTarget.Find(_session.Connection, _session.Names.Objects, name);
+            target = InsertTarget.Find(_session.Connection, _session.Names.Objects, name, _session.Rules);
             _targets.Add(name, target);
         }
 

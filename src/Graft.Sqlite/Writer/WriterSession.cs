@@ -432,9 +432,6 @@ internal sealed class WriterSession : IDisposable
             $"SELECT count(*)<>{OwnNames.TableCount} FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'"
         ) != "0";
 
-    /// <summary>The reason to reject a name that hides a pragma function; null if there is none.</summary>
-    internal string? FindReservedName() => Rules.ReservesPragmaNames ? PragmaNames.FindConflict(Names.Objects) : null;
-
     /// <summary>The reason to reject a foreign key to one of Graft's tables; null if there is none.</summary>
     internal string? FindKeyToOwnTable()
     {
@@ -447,7 +444,7 @@ internal sealed class WriterSession : IDisposable
         // in that case is safe under older rule sets too.
         using SqliteStatement? first = Connection.PrepareIfValid("DELETE FROM _graft_row WHERE 0");
         return Rules.RejectsKeysToOwnTables || first is null
-            ? OwnTableReferences.Find(Connection, Names.Objects)
+            ? OwnTableReferences.Find(Connection, Names.Objects, Rules)
             : null;
     }
 

@@ -1,0 +1,14 @@
+namespace Graft.Sqlite;
+
+/// <summary>Names the table-valued pragmas in Graft's own SQL, so that a user's table can't hide them.</summary>
+/// <remarks>
+/// SQLite resolves <c>pragma_NAME</c> only if it finds no table or view of that name (sqlite3LocateTable in build.c).
+/// With the qualifier <c>temp.</c> SQLite searches only the temporary schema, in which clients can't create objects.
+/// The function still describes the main database.
+/// </remarks>
+internal static class PragmaFunctions
+{
+    /// <summary>Returns the text that precedes <c>pragma_NAME</c>.</summary>
+    /// <param name="rules">The rule set of a replicated decision; null for any other query.</param>
+    internal static string Qualifier(SqlRules? rules) => rules is { QualifiesPragmaFunctions: false } ? "" : "temp.";
+}
