@@ -10,8 +10,8 @@ internal sealed class ProcessProgram : IProgram
 {
     private const int ErrorsKept = 4 << 10;
 
-    // Shorter than the time that a stopping group waits for the state machine, so that no process is left running.
-    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(3);
+    // The time after which a stopping group kills the program anyway.
+    private static readonly TimeSpan ExitTimeout = ApplyPipeline.MachineLimit;
 
     private readonly string _path;
     private readonly Process _process;

@@ -20,7 +20,7 @@ internal sealed class ApplyPipeline
 
     // How long the state machine has to stop when the group stops. After MachineLimit, any external program is killed,
     // and the wait continues for up to ProgramLimit.
-    private static readonly TimeSpan MachineLimit = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan MachineLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ProgramLimit = TimeSpan.FromSeconds(5);
 
     private readonly GroupServices _services;

@@ -61,6 +61,7 @@ internal sealed class NodeAddresses(
     /// <returns>Whether all groups now have the address.</returns>
     internal async Task<bool> IsAnnouncedAsync(CancellationToken stopping)
     {
+        bool isComplete = true;
         foreach (GroupActor group in runtime.AllGroups())
         {
             GroupView view = group.View;
@@ -78,7 +79,8 @@ internal sealed class NodeAddresses(
 
             if (view.Leader is null || !view.Membership.Contains(Self))
             {
-                return false;
+                isComplete = false;
+                continue;
             }
 
             try
@@ -99,11 +101,11 @@ internal sealed class NodeAddresses(
             }
             catch (GraftException)
             {
-                return false;
+                isComplete = false;
             }
         }
 
-        return true;
+        return isComplete;
     }
 
     // A node without a configured name keeps the name that is already recorded.

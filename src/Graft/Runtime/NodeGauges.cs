@@ -28,6 +28,9 @@ internal sealed class NodeGauges
         Gauge("graft.group.led", "{group}", "1 if this node knows the leader of the group, else 0.", static group =>
             group.View.Leader is null ? 0 : 1
         );
+        Gauge("graft.group.halted", "{group}", "1 if this node's state machine has halted, else 0.", static group =>
+            group.View.Halted is null ? 0 : 1
+        );
         Gauge("graft.group.term", "{term}", "Current Raft term of the group.", static group =>
             (long)group.View.Term.Value
         );

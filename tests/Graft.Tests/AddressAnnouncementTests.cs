@@ -1,0 +1,31 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Tests;
+
+/// <summary>A node that moves announces its address to each group independently.</summary>
+public sealed class AddressAnnouncementTests
+{
+    [Fact]
+    public void A_group_without_a_leader_does_not_delay_the_announcement_to_later_groups() =>
+        NodeWorld.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            await world.StartThreeAsync();
+            GraftNode first = world.Nodes["a"];
+            NodeId moved = world.Nodes["c"].Id;
+            GraftGroup leaderless = await first.CreateGroupAsync(new GroupId(2), default, CancellationToken.None);
+            GraftGroup later = await first.CreateGroupAsync(new GroupId(3), default, CancellationToken.None);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await leaderless.Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(moved)));
+            await world.StopAsync("c");
+            await world.StopAsync("b");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            world.Configure = static (_, options) => options.Listen = NodeWorld.At("elsewhere");
+            await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            Assert.Equal("elsewhere:4001", (await later.Roster.ListNowAsync()).Find(moved)?.Address);
+        });
+}
