@@ -41,6 +41,35 @@ public sealed partial class RaftCore
     internal bool MayBeDeposedByTransfer => _leader is { TimeoutNowSentAt: { } last } && _commit <= last;
 
     /// <summary>
+    /// For a follower that has woken up: whether its leader may still be quiesced and count on this node's promise.
+    /// </summary>
+    /// <remarks>
+    /// False once a leader has sent a heartbeat round, and once the promise has expired, because a quiesced leader
+    /// wakes up before that.
+    /// </remarks>
+    internal bool MayHaveQuiescedLeader =>
+        this is { _leader: null, _isResting: false, _follower: not { Leader: not null, HasAgreedToQuiesce: false } }
+        && _now < _leaderHeardAt + _options.ElectionTimeout;
+
+    /// <summary>
+    /// Renews this node's promise for a ping that the host answered while <see cref="MayHaveQuiescedLeader"/> held.
+    /// </summary>
+    internal void RenewPromise(Instant heardAt)
+    {
+        _leaderHeardAt = Instant.Later(_leaderHeardAt, heardAt);
+        _electionAt = Instant.Later(_electionAt, heardAt + _electionTimeout);
+    }
+
+    /// <summary>Tells a quiesced leader that a member has restarted, and is therefore no longer quiesced.</summary>
+    internal void OnMemberRestarted(NodeId member)
+    {
+        if (_leader?.Tracker.Find(member) is { } progress)
+        {
+            progress.Support.IsQuiesced = false;
+        }
+    }
+
+    /// <summary>
     /// After a failed leadership transfer, appends a no-op whose commit makes any delayed TimeoutNow harmless.
     /// Otherwise an idle leader would not regain <see cref="OnlyLeaderUntil"/> for the rest of the term.
     /// </summary>

@@ -216,6 +216,7 @@ public sealed partial class RaftCore
                 }
             );
             _isResting = rests;
+            follower.HasAgreedToQuiesce = rests;
             AdvanceRepair(follower);
         }
 

@@ -40,7 +40,11 @@ public sealed partial class RaftCore
             if (leader.Tracker.Find(node) is { } progress)
             {
                 progress.LastContact = Instant.Later(progress.LastContact, heardAt);
-                progress.Support.FollowedAt = Instant.Later(progress.Support.FollowedAt, heardAt);
+                if (progress.Support.IsQuiesced)
+                {
+                    progress.Support.FollowedAt = Instant.Later(progress.Support.FollowedAt, heardAt);
+                }
+
                 if (Planted.VouchConfirmsRound)
                 {
                     progress.Support.ConfirmedRound = leader.Rounds.Start(heardAt);
@@ -154,6 +158,11 @@ public sealed partial class RaftCore
             {
                 return;
             }
+        }
+
+        foreach (Progress progress in leader.Tracker.All)
+        {
+            progress.Support.IsQuiesced = progress.QuiescedIn == leader.QuiesceRound;
         }
 
         leader.QuiesceRound = 0;

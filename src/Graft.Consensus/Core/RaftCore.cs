@@ -506,6 +506,7 @@ public sealed partial class RaftCore
         if (m.Round > 0)
         {
             _follower.RepeatWakeUpAt = Instant.Never;
+            _follower.HasAgreedToQuiesce = false;
         }
 
         // Any message from the leader counts as contact, even an append that we reject. Otherwise a follower that is

@@ -36,6 +36,12 @@ internal sealed class FollowerState
     /// </summary>
     internal Instant RepeatWakeUpAt { get; set; } = Instant.Never;
 
+    /// <summary>
+    /// Whether this follower agreed to quiesce and has received no heartbeat round since, so that the leader may still
+    /// be quiesced.
+    /// </summary>
+    internal bool HasAgreedToQuiesce { get; set; }
+
     /// <summary>Whether a TimeoutNow is pending: the node campaigns as soon as its whole log is durable.</summary>
     internal bool CampaignsOnceDurable { get; set; }
 }

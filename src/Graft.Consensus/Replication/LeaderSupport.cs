@@ -12,6 +12,12 @@ internal sealed class LeaderSupport
     /// </summary>
     internal Instant FollowedAt { get; set; } = Instant.DistantPast;
 
+    /// <summary>
+    /// Whether the member quiesced together with the leader and has not restarted since. Only then does a ping renew
+    /// the member's promise.
+    /// </summary>
+    internal bool IsQuiesced { get; set; }
+
     /// <summary>The member's election timeout if shorter than the leader's, otherwise null.</summary>
     internal TimeSpan? ShorterTimeout { get; set; }
 }

@@ -68,6 +68,12 @@ public sealed class Endpoint : IAsyncDisposable
     /// </summary>
     public Func<NodeId, NodeAddress?>? FindAddress { get; set; }
 
+    /// <summary>
+    /// Decides whether a pong acknowledges a peer's ping. If not, the pong has the number 0, which only keeps the
+    /// connection alive. May be invoked on any thread.
+    /// </summary>
+    internal Func<NodeId, bool>? AcknowledgesPing { get; init; }
+
     internal EndpointOptions Options { get; }
 
     internal INetwork Network { get; }

@@ -103,7 +103,8 @@ internal sealed class PeerReceiver
         try
         {
             PongBody.Write(_pong, _endpoint.Time.GetUtcNow());
-            await Dialer.WriteFrameAsync(_connection.Output, FrameType.Pong, ping, _pong);
+            ulong number = _endpoint.AcknowledgesPing?.Invoke(Node) == false ? 0 : ping;
+            await Dialer.WriteFrameAsync(_connection.Output, FrameType.Pong, number, _pong);
             return null;
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))

@@ -348,7 +348,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _apply.Submit(_poison.LastAppliable, isAwaited: _reads.Waiting > 0, now);
         _snapshots.ConsiderGap(now);
         _comparison.Consider(now);
-        _quiescence.FollowCore();
+        _quiescence.FollowCore(now);
         _leadership.Consider(now);
         _log.Trim();
         Publish();

@@ -8,13 +8,20 @@ namespace Graft;
 /// </summary>
 internal sealed class GroupQuiescence
 {
+    // How long pings still renew the promise of a follower that has woken up, in election timeouts. The leader normally
+    // responds sooner, so an ordinary wake-up has no effect on the pongs that other groups rely on.
+    private const double WakeUpGrace = 0.1;
+
     private readonly GroupServices _services;
     private readonly RaftCore _core;
     private readonly GroupInbox _inbox;
     private readonly TimeSpan _electionTimeout;
-    private readonly List<NodeId> _reliesOn = [];
+    private readonly List<(NodeId Peer, Incarnation Reached)> _reliesOn = [];
     private readonly Action<Instant> _wake;
     private (Term Term, NodeId? Leader)? _quiescedUnder;
+
+    // The leader that has not noticed yet that this follower is awake, and the end of the grace period.
+    private (NodeId Leader, Instant GraceEnd)? _unnoticed;
 
     internal GroupQuiescence(GroupServices services, RaftCore core, GroupInbox inbox, TimeSpan electionTimeout)
     {
@@ -34,22 +41,49 @@ internal sealed class GroupQuiescence
     /// </summary>
     internal void VouchForPeers(Instant now)
     {
+        if (_unnoticed is var (leader, graceEnd))
+        {
+            _core.RenewPromise(Instant.Earlier(_services.Peers.HeardAt(leader), Instant.Earlier(graceEnd, now)));
+        }
+
         if (!_core.IsResting)
         {
             return;
         }
 
-        foreach (NodeId peer in _reliesOn)
+        foreach ((NodeId peer, Incarnation reached) in _reliesOn)
         {
             // A follower's election timeout runs from the last message received from the leader, so the leader must not
             // measure from any later time.
             Instant heard = IsLeader ? _services.Peers.HasHeardUsAt(peer) : _services.Peers.HeardAt(peer);
+            if (IsLeader && IncarnationOfLink(peer) != reached)
+            {
+                _core.OnMemberRestarted(peer);
+            }
+
             _core.Vouch(peer, Instant.Earlier(heard, now), now);
         }
     }
 
     /// <summary>Starts or stops monitoring the peers as the core enters or leaves quiescence.</summary>
-    internal void FollowCore()
+    internal void FollowCore(Instant now)
+    {
+        // The core forgets its leader if the input that wakes it also raises its term.
+        NodeId? leader = _core.Leader ?? (IsLeader ? null : _quiescedUnder?.Leader);
+        MonitorPeers();
+        if (!_core.MayHaveQuiescedLeader)
+        {
+            ResumePongs();
+        }
+        else if (_unnoticed is null && leader is { } node)
+        {
+            Instant graceEnd = now + (_electionTimeout * WakeUpGrace);
+            _unnoticed = (node, graceEnd);
+            _services.Rest.WithholdPromise(this, node, graceEnd);
+        }
+    }
+
+    private void MonitorPeers()
     {
         (Term, NodeId?)? quiescedUnder = _core.IsResting ? (_core.Term, _core.Leader) : null;
         if (quiescedUnder == _quiescedUnder)
@@ -67,7 +101,7 @@ internal sealed class GroupQuiescence
                 Reliance reliance = _core.RelianceOn(member.Id);
                 if (reliance != Reliance.None)
                 {
-                    _reliesOn.Add(member.Id);
+                    _reliesOn.Add((member.Id, IncarnationOfLink(member.Id)));
                     _services.Rest.Enter(this, member.Id, reliance == Reliance.Absent, _electionTimeout);
                 }
             }
@@ -77,11 +111,24 @@ internal sealed class GroupQuiescence
     /// <summary>Stops monitoring all peers.</summary>
     internal void LeavePeers()
     {
-        foreach (NodeId peer in _reliesOn)
+        foreach ((NodeId peer, _) in _reliesOn)
         {
             _services.Rest.Leave(this, peer);
         }
 
         _reliesOn.Clear();
+        ResumePongs();
+    }
+
+    private Incarnation IncarnationOfLink(NodeId peer) =>
+        _services.Peers.LinkOf(peer)?.Incarnation ?? Incarnation.Unknown;
+
+    private void ResumePongs()
+    {
+        if (_unnoticed is not null)
+        {
+            _unnoticed = null;
+            _services.Rest.ResumePromise(this);
+        }
     }
 }

@@ -27,6 +27,7 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
     private readonly Lock _gate = new();
     private readonly SortedDictionary<NodeId, QuiescedGroupsByPeer> _watched = [];
     private readonly List<GroupQuiescence> _woken = [];
+    private readonly Dictionary<GroupQuiescence, (NodeId Leader, Instant From)> _withheld = [];
 
     internal QuiescedPeerMonitor(
         NodeScheduler scheduler,
@@ -80,6 +81,47 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
                     _watched.Remove(peer);
                 }
             }
+        }
+    }
+
+    /// <summary>
+    /// Registers that a leader's pings don't renew a follower's promise from the given time on, until the follower
+    /// calls <see cref="ResumePromise"/>.
+    /// </summary>
+    internal void WithholdPromise(GroupQuiescence follower, NodeId leader, Instant from)
+    {
+        lock (_gate)
+        {
+            _withheld[follower] = (leader, from);
+        }
+    }
+
+    /// <summary>Reverts <see cref="WithholdPromise"/>.</summary>
+    internal void ResumePromise(GroupQuiescence follower)
+    {
+        lock (_gate)
+        {
+            _withheld.Remove(follower);
+        }
+    }
+
+    /// <summary>
+    /// Whether a ping from a peer now renews this node's promise in every group in which the peer may be a quiesced
+    /// leader. Thread-safe.
+    /// </summary>
+    internal bool RenewsPromises(NodeId peer)
+    {
+        lock (_gate)
+        {
+            foreach ((NodeId leader, Instant from) in _withheld.Values)
+            {
+                if (leader == peer && from <= _clock.Now)
+                {
+                    return false;
+                }
+            }
+
+            return true;
         }
     }
 

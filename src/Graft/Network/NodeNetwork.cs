@@ -39,7 +39,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     )
     {
         (_runtime, _options, _faulted, _guard, _start) = (runtime, options, faulted, guard, runtime.StartNumber);
-        _endpoint = new Endpoint(options, network, runtime.Clock.Time, random, this) { FindAddress = AddressOf };
+        _endpoint = new Endpoint(options, network, runtime.Clock.Time, random, this)
+        {
+            FindAddress = AddressOf,
+            AcknowledgesPing = peer => runtime.QuiescedPeers?.RenewsPromises(peer) ?? true,
+        };
         _downloads = new SnapshotDownloads(
             runtime,
             new SnapshotFetcher(options, network, runtime.Clock.Time, this),

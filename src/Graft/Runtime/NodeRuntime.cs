@@ -90,6 +90,8 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     internal BackgroundIoQueue Lane => _services!.Lane;
 
+    internal QuiescedPeerMonitor? QuiescedPeers => _services?.Rest;
+
     internal long LogFlushes => _services?.Queue.Flushes ?? 0;
 
     /// <summary>

@@ -53,6 +53,11 @@ internal sealed class NodeWorld
     /// <summary>Customizes a node's options before it starts.</summary>
     internal Action<string, NodeOptions>? Configure { get; set; }
 
+    /// <summary>
+    /// Maps a host to the name under which it dials, so that a test can cut only the host's own connections.
+    /// </summary>
+    internal Func<string, string> DialsAs { get; set; } = static host => host;
+
     internal GraftNode Leader => Nodes.Values.Single(node => node.Group().IsLeader);
 
     internal static void Play(Func<NodeWorld, Task> story, ulong seed = 1) =>
@@ -120,7 +125,7 @@ internal sealed class NodeWorld
             Disk = disk,
             Time = Clock(Skews.TryGetValue(name, out TimeSpan skew) ? new SkewedTime(World.Time, skew) : World.Time),
             Seed = _random.NextUInt64(),
-            Network = Network.At(options.Listen.Host),
+            Network = Network.At(DialsAs(options.Listen.Host)),
             Context = World,
             FlushTime = FlushTime is { } time ? () => time(name) : null,
             NeedsAbove = NeedsAbove is { } needs ? _ => needs(name) : null,
