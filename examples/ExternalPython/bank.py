@@ -1,4 +1,4 @@
-"""A bank, replicated: `deposit ann 10` and `move ann bob 5` are commands, and a name asks for its balance."""
+"""A replicated bank. `deposit ann 10` and `move ann bob 5` are commands, and a name queries that account's balance."""
 import json
 import sys
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""A SQLite database as a program that is run once for each command: graft start --fsm fsm.py
+"""A SQLite state machine that runs once for each command: graft start --fsm fsm.py
 
-The one argument is JSON: "type" 1 begins with an empty state, 2 asks, 3 changes. What it prints is the answer; if it ends with another status than 0, what it says
-on the error output is the refusal. Its state may vanish with the node: the whole log is applied again at each start.
+The only argument is JSON, in which "type" 1 resets the state, 2 is a query and 3 is a command. Standard output is the
+result. A nonzero exit status rejects the request, with standard error as the message. The state doesn't need to be
+durable, because the node replays the whole log at each start.
 """
 import json
 import os
@@ -25,7 +26,7 @@ try:
         database.executescript(asked["data"])
         database.commit()
     else:
-        # Of a copy in memory: a query can't change anything.
+        # Run queries on an in-memory copy, so that they can't change the database.
         copy = sqlite3.connect(":memory:")
         database.backup(copy)
         copy.row_factory = sqlite3.Row

@@ -25,21 +25,20 @@ public sealed class CommandsPageTests
             [
                 "# Commands",
                 "",
-                "This is what `graft help COMMAND` prints, on one page. "
-                    + "`graft help TOPIC` prints other pages of this manual, and",
-                "`graft help topics` lists them.",
+                "This page is the reference for the `graft` command, with the same text as `graft help COMMAND`.",
+                "`graft help TOPIC` prints other pages of this manual, and `graft help topics` lists the topics.",
                 "",
                 .. VerbGroup.All.SelectMany(GroupList),
                 "## For every command",
                 "",
                 .. List(Rows(Root)),
                 "",
-                "Where a command has `--dry-run`, it prints what would be done, and changes nothing. "
-                    + "`-y` or `--yes` doesn't ask.",
+                "If a command supports `--dry-run`, that flag prints the planned changes without applying them. `-y`",
+                "or `--yes` skips the confirmation prompt.",
                 "",
-                "Many of these can also be set by [a variable or a file](environment.md). "
-                    + "Results go to the standard output, everything",
-                "else to the error output. The [exit code](exit-codes.md) says how the command has ended.",
+                "You can also set many flags with [an environment variable or a configuration file](environment.md).",
+                "Results go to standard output, and all other messages go to standard error. The",
+                "[exit code](exit-codes.md) reports the command's outcome.",
                 "",
                 .. VerbGroup.All.SelectMany(Verbs).SelectMany(verb => Section(verb, verb.Name, "##")),
             ]
@@ -119,7 +118,7 @@ public sealed class CommandsPageTests
         IEnumerable<(string Name, string Description)> before = Rows(command).Where(row => _explained[row] != path);
         foreach (IGrouping<string, string> place in before.GroupBy(row => _explained[row], static row => row.Name))
         {
-            yield return $"- {string.Join(", ", place)}: as for [{place.Key}](#{place.Key.Replace(' ', '-')})";
+            yield return $"- {string.Join(", ", place)}: same as for [{place.Key}](#{place.Key.Replace(' ', '-')})";
         }
 
         string[] known =

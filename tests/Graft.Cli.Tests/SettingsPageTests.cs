@@ -16,31 +16,27 @@ public sealed class SettingsPageTests
             [
                 "# Settings and environment",
                 "",
-                "A setting of the `graft` command or of a node comes from its flag, otherwise from a variable, "
-                    + "otherwise from a",
-                "configuration file, otherwise it's the default. `graft config explain` lists all settings, and "
-                    + "where each value",
-                "comes from. `graft init` writes a file with all settings of a node, and what each means; "
-                    + "so does [the page of",
-                "commands](commands.md), at the flag.",
+                "This page lists the settings of the `graft` command and of nodes. A flag takes precedence over an",
+                "environment variable, which takes precedence over a configuration file. `graft config explain` shows",
+                "the value and source of every setting. `graft init` writes a configuration file that describes all",
+                "node settings, and the [command reference](commands.md) describes each flag.",
                 "",
-                "A configuration file is YAML, with lines such as `timeout: 5s`:",
+                "Configuration files are in YAML, with lines such as `timeout: 5s`. Graft reads these files:",
                 "",
-                "| file | for |",
+                "| File | Applies to |",
                 "|---|---|",
-                "| the one that `--config` or `GRAFT_CONFIG` names | everything. Other files aren't read then; "
+                "| The file in `--config` or `GRAFT_CONFIG` | Commands and nodes. No other file is read. "
                     + "`none` reads no file |",
-                "| `~/.config/graft/config.yml` | commands |",
-                "| `graft.yml` in the current directory | nodes that you start there |",
-                "| `/etc/graft/graft.yml` | everything, if no other file has the setting |",
+                "| `~/.config/graft/config.yml` | Commands |",
+                "| `graft.yml` in the current directory | Nodes that you start in that directory |",
+                "| `/etc/graft/graft.yml` | Commands and nodes, unless another file contains the setting |",
                 "",
-                "Paths in a file are relative to the current directory. "
-                    + "`graft init DIR` writes whole paths, so that you can use the file",
-                "from every directory. An unknown setting is an error.",
+                "Paths in a file are relative to the current directory. `graft init DIR` writes absolute paths, so",
+                "that its file works from any directory. An unknown setting is an error.",
                 "",
-                "Each setting has a key for files, a flag and a variable. "
-                    + "The flag is the key with two hyphens, unless the list",
-                "names another or explains the setting. In parentheses is the default.",
+                "Each entry lists the configuration key and the environment variable, with the default in",
+                "parentheses. The flag is `--` followed by the key, unless the entry names a different flag. An entry",
+                "with a description has no flag.",
                 "",
                 "## For commands and nodes",
                 "",
@@ -54,31 +50,26 @@ public sealed class SettingsPageTests
                 "",
                 .. List(SettingUse.Nodes),
                 "",
-                "An address differs from node to node. These settings should be the same on all nodes: "
-                    + "`secret-file`, `fsm`,",
-                "`sqlite` and `election-timeout`. With different election timeouts, [a lease "
-                    + "read](../explanation/reads.md#what-a-lease-is)",
-                "can miss a write. `foreign-keys` and `time-zone` are for a new cluster. "
-                    + "In a running one, start all members with the new",
-                "value of `foreign-keys`, and change the time zone by `graft configuration set`.",
+                "Addresses differ between nodes, but `secret-file`, `fsm`, `sqlite` and `election-timeout` should be",
+                "the same on all nodes. If the election timeouts differ,",
+                "[a lease read](../explanation/reads.md#what-a-lease-is) can miss a write. `foreign-keys` and",
+                "`time-zone` configure a new cluster. In an existing cluster, restart all members with the new value",
+                "of `foreign-keys`, and change the time zone with `graft configuration set`.",
                 "",
-                "A file may also have the keys of an earlier implementation in Go: "
-                    + "`fsm`, and `timeouts` with `election` in milliseconds. `heartbeat`",
-                "has no effect, because a leader always sends ten heartbeats in an election timeout.",
+                "A file may also contain the keys of an earlier Go implementation: `fsm`, and `timeouts` with",
+                "`election` in milliseconds. `heartbeat` has no effect, because a leader always sends ten heartbeats",
+                "per election timeout.",
                 "",
-                "`NO_COLOR=1` turns colours off, and `CLICOLOR_FORCE=1` turns them on in a pipe too.",
+                "`NO_COLOR=1` disables colored output, and `CLICOLOR_FORCE=1` enables it even in a pipe.",
                 "",
                 "## Contexts",
                 "",
-                "A context is a cluster with its login, saved under a name. "
-                    + "`graft config set-context NAME -c HOST:PORT --user ada`",
-                "saves one. `graft config use-context NAME` chooses it for all commands, `--context NAME` or "
-                    + "`GRAFT_CONTEXT` for one",
-                "command.",
+                "A context is a named cluster address with its credentials. To save one, run",
+                "`graft config set-context NAME -c HOST:PORT --user ada`. `graft config use-context NAME` selects a",
+                "context for all commands, and `--context NAME` or `GRAFT_CONTEXT` selects one for a single command.",
                 "",
-                "If you name another cluster with `-c` or `GRAFT_CLUSTER`, the login of the context isn't used, "
-                    + "unless you also say",
-                "`--context`. It would be sent to the wrong cluster.",
+                "If you specify a different cluster with `-c` or `GRAFT_CLUSTER`, the context's credentials aren't",
+                "used unless you also pass `--context`. This prevents sending credentials to the wrong cluster.",
                 "",
             ]
         );

@@ -1,5 +1,5 @@
-// Says words to a cluster, with nothing but graft.proto and what gRPC's own library does when a node is lost. It goes on
-// until the file "lost" says that one is. Arguments: graft.proto, and the addresses of the nodes.
+// Sends words to a cluster, using only graft.proto and the gRPC library's own retries when a node fails. Runs until the
+// file "lost" signals the failure. Arguments: graft.proto and the node addresses.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import assert from 'node:assert/strict';
@@ -11,7 +11,7 @@ const loader = require('@grpc/proto-loader');
 const [proto, ...nodes] = process.argv.slice(2);
 const { graft } = grpc.loadPackageDefinition(loader.loadSync(proto, { longs: String, enums: String, defaults: true }));
 
-// Each write has a number, so the library may send it again by itself.
+// Each write has a sequence number, so the library can retry it automatically.
 const service = {
   loadBalancingConfig: [{ round_robin: {} }],
   methodConfig: [{
@@ -47,17 +47,17 @@ for (let more = 100; more > 0; more -= existsSync('lost') ? 1 : 0) {
   last = index;
 }
 
-// A word that was heard twice would have been counted twice.
+// A write that was applied twice would be counted twice.
 const query = Buffer.from('{"words":1}');
 const { answer } = await call('read', { query, consistency: 'CONSISTENCY_AT_LEAST', atLeast: last });
 assert.equal(answers.size, count);
 assert.equal(JSON.parse(answer).count, count);
 
-// The same request gets the same answer.
+// A repeated request returns the same result.
 const again = { command: Buffer.from('{"word":"again"}'), session, number: count + 1 };
 assert.deepEqual(await call('write', again), await call('write', again));
 
-// A refusal that says what is wrong.
+// A rejected request reports the reason.
 await assert.rejects(call('write', { command: again.command }), { code: grpc.status.INVALID_ARGUMENT });
 group.close();
 console.log(`All of it went: ${count} words`);

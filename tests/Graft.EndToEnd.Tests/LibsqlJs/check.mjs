@@ -4,7 +4,7 @@ import { BatchCond, openHttp, openWs } from '@libsql/hrana-client'
 
 const addresses = process.argv.slice(2)
 
-// What one node has written, the others see, whichever way it came.
+// A write through one node is visible on the others, with every transport.
 async function check (url, others) {
   const db = createClient({ url, intMode: 'bigint' })
   await db.migrate([
@@ -27,7 +27,7 @@ async function check (url, others) {
   ], 'write')
   assert.deepEqual(read.rows.map(row => row.name), ['one', 'zwei', 'three'])
 
-  // The first statement is undone with the second.
+  // The first statement is rolled back when the second fails.
   await assert.rejects(
     db.batch(['DELETE FROM child', 'INSERT INTO nowhere VALUES (1)'], 'write'),
     { name: 'LibsqlBatchError', statementIndex: 1 })
@@ -38,7 +38,7 @@ async function check (url, others) {
   const blobs = await db.execute('SELECT a FROM more ORDER BY rowid')
   assert.deepEqual([...new Uint8Array(blobs.rows[0].a)], [0, 255])
 
-  // In JSON it's a text: clients in other languages can't read a number that is too large.
+  // JSON encodes the value as a string, because clients in other languages can't parse such a large number.
   assert.equal(blobs.rows[1].a, 'Infinity')
 
   for (const other of others) {
@@ -47,7 +47,7 @@ async function check (url, others) {
     reader.close()
   }
 
-  // Many at once, over few connections.
+  // Many concurrent requests over few connections.
   await Promise.all(Array.from({ length: 40 }, (_, i) => db.batch([
     { sql: 'INSERT INTO old(name) VALUES (?)', args: [`many ${i}`] },
     { sql: 'INSERT INTO more VALUES (?)', args: [i] }
@@ -59,7 +59,7 @@ async function check (url, others) {
   db.close()
 }
 
-// Those that are open between two requests.
+// Interactive transactions.
 async function checkTransactions (db) {
   const first = await db.transaction('write')
   const name = (await first.execute('SELECT name FROM old WHERE id = 1')).rows[0].name
@@ -67,7 +67,7 @@ async function checkTransactions (db) {
   assert.equal((await first.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'one!')
   assert.equal((await db.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'one')
 
-  // A transaction keeps no other write waiting. What it has read is another by now, so it can't be committed.
+  // A transaction doesn't block other writes. The data that it read has changed, so its commit fails.
   await db.execute('UPDATE old SET name = \'eins\' WHERE id = 1')
   await assert.rejects(first.commit(), { code: 'SQLITE_BUSY' })
   assert.equal((await db.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'eins')
@@ -76,7 +76,7 @@ async function checkTransactions (db) {
   await undone.batch(['DELETE FROM child', 'DELETE FROM old'])
   await undone.rollback()
 
-  // Rows that are inserted at once get ids of their own, and none of these transactions has to be repeated.
+  // Concurrently inserted rows get distinct IDs, so none of these transactions needs a retry.
   await Promise.all(Array.from({ length: 10 }, async (_, i) => {
     const transaction = await db.transaction('write')
     const { lastInsertRowid: parent } = await transaction.execute({ sql: 'INSERT INTO old(name) VALUES (?)', args: [`parent ${i}`] })
@@ -87,7 +87,7 @@ async function checkTransactions (db) {
   assert.deepEqual(families.rows.map(row => row.n), Array(10).fill(3n))
 }
 
-// Version 3 in protobuf, which the client above doesn't ask for yet.
+// Hrana 3 with protobuf, which the client above doesn't request yet.
 async function checkNewest (client) {
   assert.equal(await client.getVersion(), 3)
   const stream = client.openStream()

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { createClient } from '@libsql/client'
 
-// Moves money between accounts, in transactions that read first. Each transfer has an id, so that one whose answer was
-// lost is looked up before it's sent again. It goes on until the file all-up says that the lost node is back.
+// Transfers money between accounts in read-then-write transactions. Each transfer has an ID, so that a transfer whose
+// response was lost is looked up before a retry. Runs until the file all-up signals that the failed node is back.
 const clients = process.argv.slice(2).map(address => createClient({ url: `http://${address}` }))
 const [accounts, workers] = [20, 4]
 let transfers = 0
@@ -37,7 +37,7 @@ async function work (worker) {
           isDone = true
         }
       } catch (error) {
-        // Another transaction was first; or the node is gone, and the next one knows what has become of it.
+        // Either another transaction won the conflict, or the node is down and the next node knows the outcome.
         node += error.code === 'SQLITE_BUSY' ? 0 : 1
         await new Promise(resolve => setTimeout(resolve, 20 * Math.random()))
       }

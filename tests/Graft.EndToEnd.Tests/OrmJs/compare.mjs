@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createClient } from '@libsql/client'
 
-// Runs a program on a file of SQLite's and on each address. It has to tell the same everywhere.
+// Runs a script against a SQLite file and against each address. The output must be identical.
 export async function compare (run) {
   const told = await tell('file:plain.db', run)
   assert.ok(told.length > 10)
@@ -13,7 +13,7 @@ export async function compare (run) {
   process.exit(0)
 }
 
-// What an error of a statement says, without what only the one or the other way to the database puts before it.
+// Returns a statement's error message without the driver-specific prefix.
 export async function errorOf (promise) {
   try {
     await promise

@@ -14,7 +14,7 @@ await compare(async (url, say) => {
   await db.run(sql`INSERT INTO posts(title, score, createdAt, author) VALUES ('old', '1.5', '2026-01-01 00:00:00', 1)`)
   await db.run(sql`INSERT INTO readers VALUES (1, 1)`)
 
-  // The second makes a table anew that others refer to. Another run finds nothing to do.
+  // The second migration rebuilds a table that other tables reference. A repeated run does nothing.
   await migrate(db, { migrationsFolder: 'drizzle' })
   await migrate(db, { migrationsFolder: 'drizzle' })
   say(await db.select().from(posts), await db.select().from(readers))
@@ -51,7 +51,7 @@ await compare(async (url, say) => {
   const rich = db.$with('rich').as(db.select().from(people).where(gt(people.balance, 60)))
   say(await db.$count(people), await db.with(rich).select({ n: count() }).from(rich))
 
-  // One transaction, and one within it that is undone.
+  // A transaction with a nested transaction that is rolled back.
   say(await db.transaction(async tx => {
     const [{ balance }] = await tx.select().from(people).where(eq(people.id, 2))
     await tx.update(people).set({ balance: balance - 30 }).where(eq(people.id, 2))
@@ -81,7 +81,7 @@ await compare(async (url, say) => {
   db.$client.close()
 })
 
-// The folder as it was before the second migration was written.
+// The migrations folder as it was before the second migration.
 async function firstOnly () {
   const folder = await mkdtemp('first-')
   await cp('drizzle', folder, { recursive: true })

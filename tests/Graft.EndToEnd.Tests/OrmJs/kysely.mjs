@@ -86,7 +86,7 @@ await compare(async (url, say) => {
     await transaction.insertInto('pet').values({ owner: 1 }).execute()
   })))
 
-  // Kysely has savepoints, and this dialect hasn't: so as SQL.
+  // Kysely supports savepoints but this dialect doesn't, so use raw SQL.
   const open = await db.startTransaction().execute()
   await open.deleteFrom('pet').where('kind', '=', 'dog').execute()
   await sql`SAVEPOINT before`.execute(open)

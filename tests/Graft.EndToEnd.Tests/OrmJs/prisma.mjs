@@ -5,7 +5,7 @@ import { compare } from './compare.mjs'
 import { Prisma, PrismaClient } from './prisma/client.cjs'
 
 await compare(async (url, say) => {
-  // What `prisma migrate diff` prints. The second makes tables anew that others refer to.
+  // The output of `prisma migrate diff`. The second migration rebuilds tables that other tables reference.
   const client = createClient({ url })
   await client.executeMultiple(await readFile('prisma/1-first.sql', 'utf8'))
   await client.batch([
@@ -93,7 +93,8 @@ await compare(async (url, say) => {
   await db.$disconnect()
 })
 
-// Over a network, libSQL's client keeps back the number that tells Prisma which constraint it was. So the code differs.
+// Over the network, the libSQL client omits the error number from which Prisma identifies the constraint, so the code
+// differs.
 function told ({ name, code, message }) {
   const [constraint] = /\w+( key)? constraint/i.exec(message) ?? []
   return constraint ? [name, constraint.toLowerCase()] : [name, code, message]

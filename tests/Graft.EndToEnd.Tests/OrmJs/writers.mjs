@@ -1,5 +1,5 @@
-// Each writer reads a total, adds 1 to it, and notes its own number beside it, in one transaction. The two writers of a
-// kind share a total. They go on until all nodes are up again that were killed.
+// In one transaction, each writer reads a total, adds 1, and records its own sequence number. The two writers of each
+// kind share a total. They run until all killed nodes are back.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
@@ -16,7 +16,7 @@ import { PrismaClient } from './prisma/client.cjs'
 const account = sqliteTable('account', { kind: text().primaryKey(), total: integer().notNull() })
 const entry = sqliteTable('entry', { writer: text().notNull(), number: integer().notNull() })
 
-// How each kind writes, and how it closes its connection.
+// For each kind of writer: the function that writes, and the function that closes the connection.
 const kinds = {
   client (url) {
     const client = createClient({ url })
@@ -80,7 +80,7 @@ const kinds = {
   }
 }
 
-// What these libraries say if the connection has ended, or can't be made: the transaction may have been committed.
+// The errors that these libraries report for a lost or failed connection. The transaction may have been committed.
 const lost = /fetch failed|ECONN|socket hang up|HRANA_(WEBSOCKET|CLOSED)_ERROR|STREAM_EXPIRED|OUTCOME_UNKNOWN/
 
 const urls = process.argv.slice(2).map(address => `http://${address}`)

@@ -7,7 +7,7 @@ const hosts = process.argv.slice(2)
 const agent = { httpAgent: new http.Agent({ keepAlive: true }) }
 const client = new DataApiClient(hosts, agent)
 
-// What SQL makes of a statement is in the results; anything else throws.
+// SQL errors are returned in the results. Any other error throws.
 async function done (answer) {
   const results = await answer
   assert.equal(results.getFirstError(), undefined)
@@ -19,7 +19,7 @@ const inserted = await done(client.execute('INSERT INTO tea(name, grams) VALUES(
 assert.equal(inserted.get(0).getLastInsertId(), 1)
 assert.equal(inserted.get(0).getRowsAffected(), 1)
 
-// It writes through one host alone, so each node gets a client that knows no other.
+// The client writes through only one host, so create a separate client for each node.
 for (const host of hosts) {
   await done(new DataApiClient(host, agent).execute([['INSERT INTO tea(name, grams) VALUES(?, ?)', `by ${host}`, 3]]))
 }
@@ -32,7 +32,7 @@ assert.equal(failed.hasError(), true)
 assert.equal(failed.getFirstError().message, 'no such table: coffee')
 
 for (const level of ['none', 'weak', 'linearizable', 'strong']) {
-  // With none, it goes around all hosts.
+  // With level none, the client cycles through all hosts.
   for (const _ of hosts) {
     const rows = await done(client.query('SELECT name, grams FROM tea ORDER BY id', { level }))
     if (level !== 'none') {

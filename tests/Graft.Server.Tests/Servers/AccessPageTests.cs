@@ -14,16 +14,16 @@ namespace Graft.Server.Tests;
 /// </remarks>
 public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
-    private const string Nobody = "nobody tries it: add a row to AccessTests";
+    private const string Untested = "not tested: add a row to AccessTests";
 
     private static readonly string[] Letters =
     [
-        "no login",
+        "unauthenticated",
         "no permission",
         "`read`",
         "`write`",
         "both",
-        "both of one table",
+        "both on one table",
         "`admin`",
     ];
 
@@ -39,7 +39,7 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
             File.WriteAllText(path, page);
         }
 
-        Assert.DoesNotContain(Nobody, page, StringComparison.Ordinal);
+        Assert.DoesNotContain(Untested, page, StringComparison.Ordinal);
         Assert.Equal(File.ReadAllText(path), page);
     }
 
@@ -47,13 +47,13 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
     {
         var page = new StringBuilder(
             """
-            # Who may do what
+            # Permissions by endpoint
 
-            All that a server serves, made from its code by `AccessPageTests`. `AccessTests` try each request with each
-            kind of login. If something is served that isn't here, a test fails. docs/internals/security.md
-            has the rules. *Both* is `read` and `write`.
+            `AccessPageTests` generates this list of endpoints from the server's code. `AccessTests` sends each request
+            as each kind of user. A test fails if an endpoint is missing from the list. docs/internals/security.md
+            explains the rules. *Both* means `read` and `write`.
 
-            ## HTTP, libSQL's protocol, gRPC
+            ## HTTP, Hrana and gRPC
 
 
             """
@@ -73,15 +73,15 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         page.Append(
             """
 
-            This says who gets further than the login. `/db/…` then checks each statement. Beside these paths:
+            The list shows who may call each endpoint. `/db/…` also authorizes each statement. Other requests:
 
-            | request | takes | test |
+            | Request | Requires | Test |
             |---|---|---|
-            | a WebSocket at any path | a login in its first message | `HranaSocketTests` |
+            | a WebSocket at any path | credentials in its first message | `HranaSocketTests` |
             | `GET /ui/…`, the console's files | nothing | `ConsolePageTests` |
-            | `GET /` | a login, but a browser is sent to `/ui/` | `ConsolePageTests` |
-            | `OPTIONS` | nothing, and has no body | `GraftServerTests` |
-            | any other path | a login, and is answered 404 then | `AccessTests` |
+            | `GET /` | authentication, but a browser is redirected to `/ui/` | `ConsolePageTests` |
+            | `OPTIONS` | nothing; the response has no body | `GraftServerTests` |
+            | any other path | authentication; the response is then 404 | `AccessTests` |
 
             ## The client protocol
 
@@ -109,7 +109,7 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         page.Append(
             """
 
-            A connection of kind *peer* or *snapshot*, and each that says it's a node's, takes the cluster's secret
+            A connection of kind *peer* or *snapshot*, or any that claims to be a node, requires the cluster secret
             (`LoginTests`).
 
             """
@@ -124,9 +124,9 @@ public sealed class AccessPageTests(SecuredServer cluster) : IClassFixture<Secur
         {
             string[] who = [.. logins.Where((_, at) => group.Key is { } let && let[at] != '.')];
             string names =
-                group.Key is null ? Nobody
-                : who.Length == Letters.Length ? "everybody, without a login"
-                : who.Length == Letters.Length - 1 ? "any login"
+                group.Key is null ? Untested
+                : who.Length == Letters.Length ? "no authentication required"
+                : who.Length == Letters.Length - 1 ? "any authenticated user"
                 : string.Join(", ", who);
             page.Append($"- **{names}:** {string.Join(", ", group)}\n");
         }

@@ -35,10 +35,10 @@ internal static class CatchUpAnswer
             double log = await MeasureAsync(Path.Join(root, "log"), ["--snapshot-log", "8589934592"], stop);
             double snapshot = await MeasureAsync(Path.Join(root, "snapshot"), ["--trailing", "1"], stop);
             return new Answer(
-                $"A second node joins one with {Figure.Rate(Values)} values of {Figure.Rate(Size)} bytes in memory. "
-                    + "The time that it takes without data isn't counted. "
-                    + "The limit writes and flushes 1 MiB at a time.",
-                ["way", "MB/s", "of the limit"],
+                $"A new node joins a node that has {Figure.Rate(Values)} values of {Figure.Rate(Size)} "
+                    + "bytes in memory. The time to join an empty node is subtracted. "
+                    + "The limit is the disk's rate with one fsync per MiB.",
+                ["method", "MB/s", "share of the limit"],
                 [
                     ["snapshot", Figure.Rate(snapshot), Share(snapshot)],
                     ["log", Figure.Rate(log), Share(log)],

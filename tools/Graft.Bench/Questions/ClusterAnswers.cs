@@ -20,7 +20,7 @@ internal static class ClusterAnswers
             ["etcd"],
             Clients,
             static limits => limits.Write,
-            "a flush and two round trips over loopback",
+            "an fsync and two round trips over loopback",
             stop
         );
 
@@ -46,7 +46,7 @@ internal static class ClusterAnswers
             ["canonical", "canonical-together"],
             Clients,
             static limits => limits.Flush + limits.RoundTrip,
-            "a flush and a round trip over loopback",
+            "an fsync and a round trip over loopback",
             stop
         );
 
@@ -60,8 +60,8 @@ internal static class ClusterAnswers
             stop
         );
         return new Answer(
-            "Three nodes, 64 clients, medians of 3 rounds of 1 s. The limit is what one thread for each of three files "
-                + "writes and flushes on the same disk, a value at a time.",
+            "Three nodes, 64 clients, medians of 3 rounds of 1 s. The limit is the rate at which three threads write "
+                + "and fsync one file each on the same disk, one value at a time.",
             ["bytes", "writes/s", "MB/s", "p50, p99 ms", "limit MB/s", "reads/s", "MB/s", "p50, p99 ms"],
             [.. writes.Zip(reads, Row)],
             [.. writes.Select(Group)]
@@ -91,7 +91,7 @@ internal static class ClusterAnswers
                 $"{Figure.Rate(load.Size)} bytes",
                 [
                     Bar.Own(own, $"{Figure.Short(own)} MB/s", "written"),
-                    Bar.Limit("flushed value by value", limit, $"{Figure.Short(limit)} MB/s"),
+                    Bar.Limit("one fsync per value", limit, $"{Figure.Short(limit)} MB/s"),
                 ]
             );
         }
@@ -112,8 +112,8 @@ internal static class ClusterAnswers
             stop
         );
         return new Answer(
-            $"Three nodes, writes of 256 bytes from within one of them, medians of {Rounds} rounds of 1 s in turns. "
-                + "All groups of a node share its log and its flushes.",
+            $"Three nodes, embedded writes of 256 bytes on one node, medians of {Rounds} interleaved rounds of 1 s. "
+                + "All groups of a node share its log and its fsyncs.",
             ["clients", "64 groups: writes/s", "p50, p99 ms", "one group: writes/s", "p50, p99 ms", "ratio"],
             [.. loads.Select(load => Row(load.Clients, result.Of(load, 0), result.Of(load, 1)))],
             [
@@ -168,9 +168,9 @@ internal static class ClusterAnswers
         double least = limit(result.LimitsOf(kind.Size));
         string figures = FormattableString.Invariant($"{limitText} take {least / 1000:0.00} ms in the same rounds");
         return new Answer(
-            $"Three nodes, {kind.Size} bytes, medians of {Rounds} rounds of {kind.Seconds} s in turns. "
+            $"Three nodes, {kind.Size} bytes, medians of {Rounds} interleaved rounds of {kind.Seconds} s. "
                 + $"The limit for one client: {figures}.{missing}",
-            ["clients", "whose", "per second", "Graft is", "p50, p99 ms", "processor time of all nodes, µs"],
+            ["clients", "system", "per second", "speedup", "p50, p99 ms", "CPU time of all nodes, µs"],
             [.. loads.SelectMany(load => sides.Select((side, at) => Row(load, side, at)))],
             [.. loads.Select(Group)]
         );

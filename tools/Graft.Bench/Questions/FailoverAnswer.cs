@@ -33,8 +33,8 @@ internal static class FailoverAnswer
             (string Name, List<double> Pauses, Func<int, Task> Go)[] ways =
             [
                 ("is killed (SIGKILL)", [], node => nodes[node].KillAsync()),
-                ("is stopped in order (SIGTERM)", [], node => nodes[node].StopAsync()),
-                ("is told to hand over", [], node => TransferAsync(connections, node)),
+                ("shuts down gracefully (SIGTERM)", [], node => nodes[node].StopAsync()),
+                ("transfers leadership", [], node => TransferAsync(connections, node)),
             ];
             for (int round = 0; round < Rounds; round++)
             {
@@ -57,11 +57,10 @@ internal static class FailoverAnswer
             }
 
             return new Answer(
-                $"Three nodes with default options, six clients that write without pause: the longest time between two "
-                    + $"confirmed writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms at least "
-                    + "before it stands "
-                    + "for election.",
-                ["the leader", "median ms", "least", "most"],
+                $"Three nodes with default options, six clients that write continuously: the longest gap between two "
+                    + $"acknowledged writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms or more before "
+                    + "it starts an election.",
+                ["the leader", "median ms", "min", "max"],
                 [
                     .. ways.Select(static way =>
                         (string[])
@@ -74,7 +73,7 @@ internal static class FailoverAnswer
                         [
                             .. ways.Select(static way => (way.Name, Pause: Median.Of(way.Pauses)))
                                 .Select(static way => Bar.Own(way.Pause, $"{Text(way.Pause)} ms", way.Name)),
-                            Bar.Limit("the least election timeout", ElectionTimeout, $"{Text(ElectionTimeout)} ms"),
+                            Bar.Limit("minimum election timeout", ElectionTimeout, $"{Text(ElectionTimeout)} ms"),
                         ]
                     ),
                 ]

@@ -29,16 +29,16 @@ internal static class IdleAnswer
                     [
                         Bar.Own(idle.Share[0], Percent(idle.Share[0]), "of a core, leader"),
                         Bar.Own(others, Percent(others), "of a core, others"),
-                        Bar.Limit("aim", 0.02, Percent(0.02)),
+                        Bar.Limit("target", 0.02, Percent(0.02)),
                     ]
                 )
             );
         }
 
         return new Answer(
-            $"Three nodes, all members of the same groups, {Seconds} s after as long a rest. "
-                + "The aim is 2 % of a core, and 300 MB with a thousand groups.",
-            ["groups", "leader: of a core", "others", "leader: MiB", "others"],
+            $"Three nodes, all members of the same groups, {Seconds} s after an equally long idle period. "
+                + "The target is 2 % of a core, and 300 MB with a thousand groups.",
+            ["groups", "leader CPU", "follower CPU", "leader MiB", "follower MiB"],
             rows,
             picture
         );

@@ -32,9 +32,9 @@ internal static class ProgramAnswer
         ContestResult result = await ClusterContest.RunAsync(plan, stop);
         double[] rates = [.. sides.Select((_, side) => result.Of(load, side).PerSecond)];
         return new Answer(
-            $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {Rounds} rounds of 1 s in "
-                + $"turns with one client's writes ({Figure.Rate(rates[^1])} a second).",
-            ["`synchronous`", "commits/s", "of the program alone", "ratio", "ratio to one client's writes"],
+            $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {Rounds} rounds of 1 s, "
+                + $"interleaved with one client's writes ({Figure.Rate(rates[^1])} per second).",
+            ["`synchronous`", "commits/s", "without Graft", "ratio", "ratio to one client's writes"],
             [Row("FULL", 0), Row("NORMAL", 2)],
             [Group("FULL", 0), Group("NORMAL", 2)]
         );
@@ -53,7 +53,7 @@ internal static class ProgramAnswer
                 synchronous,
                 [
                     Bar.Own(rates[at], $"{Figure.Rate(rates[at])}/s", "graft run"),
-                    Bar.Limit("alone", rates[at + 1], $"{Figure.Rate(rates[at + 1])}/s"),
+                    Bar.Limit("without Graft", rates[at + 1], $"{Figure.Rate(rates[at + 1])}/s"),
                 ]
             );
 

@@ -42,10 +42,10 @@ internal static class SqlAnswer
         }
 
         return new Answer(
-            $"Three `graft start`, medians of {Rounds} rounds of {Seconds} s in turns. A transaction begins, reads a "
-                + "row, writes it, and commits: four requests. The SQLite file has the same statements, "
-                + "and flushes too.",
-            ["what", "clients", "Graft/s", "p50, p99 ms", "beside", "per second", "p50, p99 ms", "Graft is"],
+            $"Three server nodes, medians of {Rounds} interleaved rounds of {Seconds} s. A transaction begins, reads a "
+                + "row, writes it, and commits: four requests. The SQLite file runs the same statements, "
+                + "also with fsync.",
+            ["workload", "clients", "Graft/s", "p50, p99 ms", "compared with", "per second", "p50, p99 ms", "speedup"],
             rows,
             picture
         );
