@@ -113,7 +113,7 @@ public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<Secu
     [InlineData(
         "/api/v1/users",
         """{"name":"a","password":"short"}""",
-        "400 the password must be at least 8 characters long"
+        "400 password must be at least 8 characters long"
     )]
     [InlineData(
         "/api/v1/users",
