@@ -291,6 +291,7 @@ internal static class Repository
             "Queries",
             "Snapshots",
             "Loading",
+            "Undo",
             "Upgrades",
             "Applying",
             "Transactions",

@@ -33,6 +33,9 @@ internal enum FailureCode
     /// <summary>The versions are incompatible.</summary>
     Incompatible = 10,
 
+    /// <summary>The command did only part of its work, and lists the rest.</summary>
+    Incomplete = 11,
+
     /// <summary>Interrupted by Ctrl+C.</summary>
     Interrupted = 130,
 }

@@ -22,6 +22,7 @@ internal static class FailureText
             FailureCode.Findings => "findings",
             FailureCode.UnknownOutcome => "unknown-outcome",
             FailureCode.Incompatible => "incompatible",
+            FailureCode.Incomplete => "incomplete",
             FailureCode.Interrupted => "interrupted",
         };
 

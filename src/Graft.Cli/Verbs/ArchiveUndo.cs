@@ -1,6 +1,7 @@
 using System.CommandLine;
+using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
-using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Sqlite;
@@ -17,10 +18,6 @@ internal static class ArchiveUndo
 
     // Retries are needed because other clients can write between the comparison and the upload.
     private const int AttemptsMax = 10;
-
-    // Limits for one query that verifies restored rows.
-    private const int CheckedRowsMax = 1000;
-    private const int CheckedBytesMax = 512 * 1024;
 
     // Truncate the statement, so that the user can still see the rows when confirming.
     private const int StatementLength = 300;
@@ -45,12 +42,13 @@ internal static class ArchiveUndo
             Examples = ["graft archive undo /backups/graft 48214 --dry-run", "graft archive undo /backups/graft 48214"],
             Remarks =
             [
-                "All later writes are kept. A row that a later write also changed is skipped and",
-                "listed. If a newer row has taken the rowid of a deleted row, the deleted row is",
-                "restored with a new rowid, and references to it are updated. Rows that the write",
-                "inserted are kept. All rows are restored in one transaction. Triggers can still",
-                "reject a row and maintain virtual tables such as full-text indexes, but their",
-                "other writes are suspended.",
+                "All later writes are kept. If a newer row has taken the rowid of a deleted row, the",
+                "deleted row gets a new rowid, and its restored children follow. A row that a later",
+                "write also changed, or whose owner is ambiguous, is skipped, listed and copied to a",
+                "side table. A dropped table is created again. Rows that the write inserted are kept.",
+                "All rows are restored in one transaction. Triggers can still reject a row and",
+                "maintain virtual tables such as full-text indexes, but their other writes are",
+                "suspended. The exit code is 11 if anything is not restored.",
             ],
         };
         input.AddTo(verb);
@@ -67,136 +65,162 @@ internal static class ArchiveUndo
             });
 
             string sql = scratch.PathOf("rows.sql");
+            var request = new UndoRequest(
+                write.Index,
+                write.Time,
+                scratch.PathOf("before.db"),
+                scratch.PathOf("after.db"),
+                scratch.PathOf("now.db"),
+                enforcesKeys
+            )
+            {
+                Library = run.SqliteLibrary,
+            };
+            string? confirmed = null;
+            var rejected = new HashSet<string>(StringComparer.Ordinal);
             for (int attempt = 1; ; attempt++)
             {
-                string now = scratch.PathOf("now.db");
-                await Backup.FetchAsync(run, connection, now, replaces: attempt > 1, isStale: false, cancellation);
-                IReadOnlyList<RecoveredTable> tables = Compare(run, scratch, now, enforcesKeys, sql);
-                string plan = Describe(write, tables);
-                long rows = tables.Sum(static table => table.Inserted + table.Updated);
-                if (run.Typed.GetValue(dryRun) || rows == 0)
+                await Backup.FetchAsync(
+                    run,
+                    connection,
+                    request.Current,
+                    replaces: attempt > 1,
+                    isStale: false,
+                    cancellation
+                );
+                UndoPlan plan = Plan(request, sql, cancellation);
+                string text = Describe(write, plan);
+                if (run.Typed.GetValue(dryRun) || !plan.HasChanges)
                 {
                     await run.Terminal.Data.WriteAsync(
                         run.IsJson
-                            ? Json("UndoPlan", write, tables, null)
-                            : $"{plan}{(rows == 0 ? "no rows to restore; " : "")}nothing was changed\n"
+                            ? Json("UndoPlan", write, plan, null)
+                            : $"{text}{(plan.HasChanges ? "" : "no rows to restore; ")}nothing was changed\n"
                     );
-                    return 0;
+                    return run.Typed.GetValue(dryRun) ? 0 : ExitCodeOf(plan, archive, entryIndex);
                 }
 
-                await ConfirmAsync(run, plan, isGiven: attempt > 1 || run.Typed.GetValue(yes), cancellation);
                 ThrowIfTooLong(archive, entryIndex, sql);
+                await ConfirmAsync(run, text, isGiven: text == confirmed || run.Typed.GetValue(yes), cancellation);
+                confirmed = text;
                 ulong index;
                 try
                 {
                     index = await DatabaseUpload.SendAsync(run, connection, sql, "the rows", cancellation);
                 }
                 catch (FailureException exception)
-                    when (attempt < AttemptsMax && exception.Failure.Facts.Any(IsConflict))
+                    when (attempt < AttemptsMax
+                        && exception.Failure is { Code: FailureCode.Refused, Outcome: Outcome.NotApplied }
+                    )
                 {
-                    run.Inform("a concurrent write conflicts with the undo; comparing the rows again");
+                    // A conflicting write leads to a different script, so a repeated rejection has another cause.
+                    await using FileStream script = File.OpenRead(sql);
+                    if (!rejected.Add(Convert.ToHexString(await SHA256.HashDataAsync(script, cancellation))))
+                    {
+                        throw;
+                    }
+
+                    run.Inform("the undo was rejected, possibly because of a concurrent write; planning it again");
                     continue;
                 }
 
-                string missed = await FindMissedAsync(run, connection, tables, index, cancellation);
-                rows = tables.Sum(static table => table.Inserted + table.Updated);
+                string differences = Lines(
+                    plan.RecordOutcome(await ReadOutcomeAsync(run, connection, plan, index, cancellation))
+                        .Select(static row => $"{row.Table}: {row.Outcome}")
+                );
                 await run.Terminal.Data.WriteAsync(
                     run.IsJson
-                        ? Json("Undone", write, tables, index)
-                        : $"{missed}{Words.Count(rows, "row")} restored at index {Words.Number(index)}\n"
+                        ? Json("Undone", write, plan, index)
+                        : $"{differences}{Words.Count(plan.RestoredRows, "row")} restored at index "
+                            + $"{Words.Number(index)}\n"
                 );
-                return 0;
+                return ExitCodeOf(plan, archive, entryIndex);
             }
         });
     }
 
-    private static bool IsConflict(string error) =>
-        error.Contains("constraint failed", StringComparison.Ordinal)
-        || error.Contains(RecoveryScript.Outdated, StringComparison.Ordinal);
+    private static int ExitCodeOf(UndoPlan plan, OpenArchive archive, LogIndex entryIndex) =>
+        plan.IsComplete
+            ? 0
+            : throw new FailureException(
+                new Failure(FailureCode.Incomplete, "the write was not undone completely")
+                {
+                    Facts = [.. plan.Tables.SelectMany(Losses).Select(static line => TextTable.Clean(line))],
+                    Hints = [RestoreCommand(archive, entryIndex)],
+                }
+            );
 
-    // Returns one output line for each row that the recovery script skipped because another client wrote the row after
-    // the comparison. If the script failed instead of skipping, an undo on a busy table might never succeed.
-    private static async Task<string> FindMissedAsync(
+    private static IEnumerable<string> Losses(UndoTablePlan table)
+    {
+        if (table.Skipped.Count > 0)
+        {
+            yield return $"{table.Name}: {Words.Count(table.Skipped.Count, "row")} skipped"
+                + (table.SideTable is null ? "" : $"; see the table {table.SideTable}");
+        }
+
+        if (table.Omission is not null)
+        {
+            yield return $"{table.Name}: {table.Omission}";
+        }
+    }
+
+    private static string RestoreCommand(OpenArchive archive, LogIndex entryIndex) =>
+        $"graft restore {ShellWord.Of(archive.Url)} --before {entryIndex.Value} --to FILE";
+
+    private static async Task<List<string[]>> ReadOutcomeAsync(
         Invocation run,
         Connection connection,
-        IReadOnlyList<RecoveredTable> tables,
+        UndoPlan plan,
         ulong index,
         CancellationToken cancellation
     )
     {
-        var lines = new StringBuilder();
-        foreach (RecoveredTable table in tables)
+        var rows = new List<string[]>();
+        string? error = null;
+        try
         {
-            foreach (List<ConditionalRow> batch in InBatches(table.ConditionalRows))
+            for (int count = -1; error is null && count < rows.Count; )
             {
-                IReadOnlyList<SqlResult> counts = await CheckAsync(run, connection, batch, index, cancellation);
-                for (int at = 0; at < batch.Count; at++)
+                count = rows.Count;
+                var query = new SqlStatement(plan.OutcomeQuery(rows.LastOrDefault()));
+                SqlAnswer response = await QueryAsync(run, connection, [query], cancellation);
+                error = response.FirstFailure?.Message;
+                if (response.Results is [SqlRows page])
                 {
-                    if (counts[at] is SqlRows count && count[0][0].Integer == 0)
-                    {
-                        table.RecordSkipped(batch[at]);
-                        lines.Append(TextTable.Clean($"{table.Name}: skipped: {table.Reasons[^1]}")).Append('\n');
-                    }
+                    rows.AddRange(
+                        Enumerable
+                            .Range(0, page.Count)
+                            .Select(row => Enumerable.Range(0, 4).Select(column => TextOf(page[row][column])).ToArray())
+                    );
                 }
             }
         }
-
-        return lines.ToString();
-    }
-
-    private static IEnumerable<List<ConditionalRow>> InBatches(List<ConditionalRow> rows)
-    {
-        for (int first = 0, end = 0; first < rows.Count; first = end)
-        {
-            for (long bytes = 0; end < rows.Count && end - first < CheckedRowsMax && bytes < CheckedBytesMax; end++)
-            {
-                bytes += rows[end].Query.Length;
-            }
-
-            yield return rows[first..end];
-        }
-    }
-
-    private static async Task<IReadOnlyList<SqlResult>> CheckAsync(
-        Invocation run,
-        Connection connection,
-        List<ConditionalRow> rows,
-        ulong index,
-        CancellationToken cancellation
-    )
-    {
-        string reason;
-        try
-        {
-            SqlAnswer response = await QueryAsync(
-                run,
-                connection,
-                [.. rows.Select(static row => SqlStatement.FromUtf8(Encoding.Latin1.GetBytes(row.Query)))],
-                cancellation
-            );
-            if (response.FirstFailure is null)
-            {
-                return response.Results;
-            }
-
-            reason = response.FirstFailure.Message;
-        }
         catch (FailureException failed)
         {
-            reason = failed.Failure.Message;
+            error = failed.Failure.Message;
         }
 
-        throw new FailureException(
-            new Failure(
-                FailureCode.Error,
-                $"the undo was applied at index {Words.Number(index)}, but the restored rows could not be verified"
-            )
-            {
-                Facts = [reason],
-                Hints = ["repeat the command with --dry-run to list any skipped rows"],
-            }
-        );
+        return error is null
+            ? rows
+            : throw new FailureException(
+                new Failure(
+                    FailureCode.Error,
+                    $"the undo was applied at index {Words.Number(index)}, but its outcome could not be read"
+                )
+                {
+                    Facts = [error],
+                    Hints = ["repeat the command with --dry-run to list any skipped rows"],
+                }
+            );
     }
+
+    private static string TextOf(SqlValue value) =>
+        value.Kind switch
+        {
+            SqlValueKind.Null => "",
+            SqlValueKind.Integer => value.Integer.ToString(CultureInfo.InvariantCulture),
+            _ => Encoding.UTF8.GetString(value.Bytes.Span),
+        };
 
     private static async Task<SqlAnswer> QueryAsync(
         Invocation run,
@@ -247,31 +271,17 @@ internal static class ArchiveUndo
             );
     }
 
-    private static IReadOnlyList<RecoveredTable> Compare(
-        Invocation run,
-        ScratchDirectory scratch,
-        string now,
-        bool enforcesKeys,
-        string sql
-    )
+    private static UndoPlan Plan(UndoRequest request, string sql, CancellationToken cancellation)
     {
         try
         {
-            using var output = new BufferedStream(File.Create(sql), 1 << 16);
-            return RowRecovery.Write(
-                scratch.PathOf("before.db"),
-                scratch.PathOf("after.db"),
-                now,
-                enforcesKeys,
-                output,
-                renumbers: true,
-                run.SqliteLibrary
-            );
+            using FileStream output = File.Create(sql, 1 << 16);
+            return UndoPlanner.Plan(request, output, cancellation);
         }
         catch (Exception failed) when (failed is DatabaseFileException or IOException)
         {
             throw new FailureException(
-                new Failure(FailureCode.Error, "failed to compare the rows")
+                new Failure(FailureCode.Error, "failed to plan the undo")
                 {
                     Facts = [failed.Message.TrimEnd('.')],
                     Outcome = Outcome.NotApplied,
@@ -280,31 +290,53 @@ internal static class ArchiveUndo
         }
     }
 
-    private static string Describe(FoundWrite write, IReadOnlyList<RecoveredTable> tables)
+    private static string Describe(FoundWrite write, UndoPlan plan)
     {
         string statement = FoundWrite.OnOneLine(write.Text);
         statement = statement.Length > StatementLength ? $"{statement[..StatementLength]} ..." : statement;
         List<string> lines = [$"entry {Words.Number(write.Index)}, {RestorePointText.Of(write.Time)}: {statement}"];
-        foreach (RecoveredTable table in tables)
+        foreach (UndoTablePlan table in plan.Tables)
         {
-            lines.AddRange(Lines(table).Select(line => $"  {table.Name}: {line}"));
+            lines.AddRange(Summary(table).Select(line => $"  {table.Name}: {line}"));
             lines.AddRange(table.Samples.Select(static sample => $"    {sample}"));
-            if (table.Left > 0)
+            lines.AddRange(table.NewRowIds.Select(static row => $"    {row.Key} gets the new rowid {row.Value}"));
+            if (table.Skipped.Count > 0)
             {
-                lines.Add($"  {table.Name}: {Words.Count(table.Left, "row")} skipped");
-                lines.AddRange(table.Reasons.Select(static reason => $"    {reason}"));
+                lines.Add(
+                    $"  {table.Name}: {Words.Count(table.Skipped.Count, "row")} skipped"
+                        + (table.SideTable is null ? "" : $" and copied to the table {table.SideTable}")
+                );
+                lines.AddRange(table.Skipped.Select(static row => $"    {row.Row}: {row.Reason}"));
             }
         }
 
-        // Escape control characters, so that stored data can't fake output lines or control the terminal.
-        return string.Concat(lines.Select(static line => $"{TextTable.Clean(line)}\n"));
+        if (plan.HasChanges)
+        {
+            lines.Add($"  the undo will be recorded in the table {UndoJournal.Table}");
+        }
+
+        return Lines(lines);
     }
 
-    private static IEnumerable<string> Lines(RecoveredTable table)
+    // Escape control characters, so that stored data can't fake output lines or control the terminal.
+    private static string Lines(IEnumerable<string> lines) =>
+        string.Concat(lines.Select(static line => $"{TextTable.Clean(line)}\n"));
+
+    private static IEnumerable<string> Summary(UndoTablePlan table)
     {
         if (table.Omission is { } omission)
         {
-            yield return $"{omission}, so its rows aren't compared";
+            yield return omission;
+        }
+
+        if (table.IsRecreated)
+        {
+            yield return "the dropped table will be created again, with its indexes and triggers";
+        }
+
+        if (table.MaintainedTables.Count > 0)
+        {
+            yield return $"triggers will update these virtual tables: {string.Join(", ", table.MaintainedTables)}";
         }
 
         if (table.SuspendedTriggers.Count > 0)
@@ -312,9 +344,9 @@ internal static class ArchiveUndo
             yield return $"the writes of these triggers are suspended: {string.Join(", ", table.SuspendedTriggers)}";
         }
 
-        if (table.There > 0)
+        if (table.AlreadyRestored > 0)
         {
-            yield return $"{Words.Count(table.There, "row")} already in the original state";
+            yield return $"{Words.Count(table.AlreadyRestored, "row")} already restored";
         }
 
         if (table.Added > 0)
@@ -335,7 +367,11 @@ internal static class ArchiveUndo
         if (table.Inserted > 0)
         {
             yield return $"{Words.Count(table.Inserted, "deleted row")} will be restored"
-                + (table.Renumbered > 0 ? $", {Words.Number(table.Renumbered)} with a new rowid" : "");
+                + (
+                    table.NewRowIds.Count > 0
+                        ? $", {Words.Number(table.NewRowIds.Count)} with a new rowid; restored references will follow"
+                        : ""
+                );
         }
     }
 
@@ -368,53 +404,22 @@ internal static class ArchiveUndo
                             + $"{Words.Bytes(SqlBytesMax)}",
                     ],
                     Outcome = Outcome.NotApplied,
-                    Hints = [$"graft restore {ShellWord.Of(archive.Url)} --before {entryIndex.Value} --to FILE"],
+                    Hints = [RestoreCommand(archive, entryIndex)],
                 }
             );
         }
     }
 
-    private static string Json(string kind, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index) =>
-        JsonText.OfKind(kind, json => Write(json, write, tables, index));
-
-    private static void Write(Utf8JsonWriter json, FoundWrite write, IReadOnlyList<RecoveredTable> tables, ulong? index)
-    {
-        json.WriteNumber("entry", write.Index);
-        json.WriteString("time", RestorePointText.ForScripts(write.Time));
-        json.WriteString("statement", write.Text);
-        json.WriteStartArray("tables");
-        foreach (RecoveredTable table in tables)
+    private static string Json(string kind, FoundWrite write, UndoPlan plan, ulong? index) =>
+        JsonText.OfKind(kind, json =>
         {
-            json.WriteStartObject();
-            json.WriteString("name", table.Name);
-            json.WriteNumber("inserted", table.Inserted);
-            json.WriteNumber("updated", table.Updated);
-            json.WriteNumber("asBefore", table.There);
-            json.WriteNumber("left", table.Left);
-            json.WriteNumber("renumbered", table.Renumbered);
-            json.WriteNumber("added", table.Added);
-            json.WriteString("omission", table.Omission);
-            json.WriteStartArray("reasons");
-            foreach (string reason in table.Reasons)
+            json.WriteNumber("entry", write.Index);
+            json.WriteString("time", RestorePointText.ForScripts(write.Time));
+            json.WriteString("statement", write.Text);
+            plan.WriteJson(json);
+            if (index is { } at)
             {
-                json.WriteStringValue(reason);
+                json.WriteNumber("index", at);
             }
-
-            json.WriteEndArray();
-            json.WriteStartArray("suspendedTriggers");
-            foreach (string trigger in table.SuspendedTriggers)
-            {
-                json.WriteStringValue(trigger);
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        if (index is { } at)
-        {
-            json.WriteNumber("index", at);
-        }
-    }
+        });
 }

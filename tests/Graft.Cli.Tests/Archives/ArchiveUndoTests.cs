@@ -30,9 +30,10 @@ public sealed class ArchiveUndoTests
         Assert.Contains("DELETE FROM orders", tried.Out, StringComparison.Ordinal);
         Assert.Contains("3 deleted rows will be restored", tried.Out, StringComparison.Ordinal);
         Assert.Contains("1 with a new rowid", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("id=2 gets the new rowid 10", tried.Out, StringComparison.Ordinal);
         Assert.Contains("requires confirmation", unasked.Talk, StringComparison.Ordinal);
         Assert.Equal("2,eve 9,dan", before);
-        Assert.Equal("1,ada 2,eve 3,cy 9,dan 200,bob", after);
+        Assert.Equal("1,ada 2,eve 3,cy 9,dan 10,bob", after);
         using var said = JsonDocument.Parse(done.Out);
         Assert.True(said.RootElement.GetProperty("index").GetUInt64() > mistake);
         Assert.Contains("no rows to restore", again.Out, StringComparison.Ordinal);
@@ -63,7 +64,7 @@ public sealed class ArchiveUndoTests
             "1,ada 2,Bob",
             await server.ReadAsync("SELECT l.id, buyer FROM lines l JOIN orders o ON o.id = o ORDER BY l.id")
         );
-        Assert.Equal("1,eve 2,Bob 200,ada", await server.ReadAsync("SELECT id, buyer FROM orders ORDER BY id"));
+        Assert.Equal("1,eve 2,Bob 3,ada", await server.ReadAsync("SELECT id, buyer FROM orders ORDER BY id"));
     }
 
     [Fact]
@@ -71,17 +72,17 @@ public sealed class ArchiveUndoTests
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
         await server.WriteAsync(
-            "CREATE TABLE p(id INTEGER PRIMARY KEY, code UNIQUE); CREATE TABLE seen(code);"
+            "CREATE TABLE p(id INTEGER PRIMARY KEY, code UNIQUE, n); CREATE TABLE seen(code);"
                 + "CREATE TABLE c(code REFERENCES p(code) ON UPDATE CASCADE);"
                 + "CREATE TRIGGER t AFTER UPDATE ON p BEGIN UPDATE seen SET code = new.code; END;"
-                + "INSERT INTO p VALUES (1, 'a'), (2, 'b'), (3, 'c')"
+                + "INSERT INTO p VALUES (1, 'a', 0), (2, 'b', 0), (3, 'C', 0)"
         );
-        ulong mistake = await server.WriteAsync("UPDATE p SET code = upper(code)");
+        ulong mistake = await server.WriteAsync("UPDATE p SET code = upper(code), n = 1");
         await server.WriteAsync("INSERT INTO seen VALUES ('later')");
         await server.SealAsync();
 
         // The plan is printed just before the rows are sent. The first write fails the undo; the second is skipped.
-        var writes = new Queue<string>(["INSERT INTO c VALUES ('A')", "DELETE FROM p WHERE id = 2"]);
+        var writes = new Queue<string>(["INSERT INTO c VALUES ('A')", "DELETE FROM p WHERE id = 3"]);
         using var output = new StringWriter();
 #pragma warning disable VSTHRD002 // The write must finish within the command's synchronous output call.
         using var plans = new PlanWatcher(() => server.WriteAsync(writes.Dequeue()).GetAwaiter().GetResult());
@@ -95,12 +96,13 @@ public sealed class ArchiveUndoTests
             }
         );
 
-        Assert.True(code == 0, plans.ToString());
-        Assert.Equal("1,A 3,c", await server.ReadAsync("SELECT * FROM p ORDER BY id"));
+        Assert.True(code == 11, plans.ToString());
+        Assert.Equal("1,A,1 2,b,0", await server.ReadAsync("SELECT * FROM p ORDER BY id"));
         Assert.Equal("A,later", await server.ReadAsync("SELECT * FROM c, seen"));
         Assert.Equal("t", await server.ReadAsync("SELECT name FROM sqlite_master WHERE type = 'trigger'"));
-        Assert.Contains("id=1: restoring it would change a row of c", plans.ToString(), StringComparison.Ordinal);
-        Assert.Contains("p: skipped: id=2", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("id=1: restoring it would change or orphan", plans.ToString(), StringComparison.Ordinal);
+        Assert.Equal("1,a", await server.ReadAsync($"SELECT id, code FROM graft_undo_{mistake}_p WHERE id = 1"));
+        Assert.Contains("p: skipped: id=3", output.ToString(), StringComparison.Ordinal);
         Assert.Contains("1 row restored", output.ToString(), StringComparison.Ordinal);
     }
 

@@ -65,6 +65,25 @@ internal sealed class TriggerText
             : $"{text.Copy(0, begin)}{body} END";
     }
 
+    /// <summary>Returns the folded names of the tables that a trigger writes.</summary>
+    internal static IEnumerable<string> TargetsOf(string sql)
+    {
+        var text = new TriggerText(sql);
+        int begin = text.FindBegin();
+        for (int first = begin + 1, at = first; begin >= 0 && at < text._tokens.Count; at++)
+        {
+            if (text._tokens[at].Kind == SqlTokenKind.Semicolon)
+            {
+                if (!text.IsQuery(first))
+                {
+                    yield return text.TargetOf(first);
+                }
+
+                first = at + 1;
+            }
+        }
+    }
+
     // BEGIN can also be the name of the trigger, the table or a column. Only the keyword comes after ON and is followed
     // by a statement.
     private int FindBegin()

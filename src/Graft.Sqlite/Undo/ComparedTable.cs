@@ -1,0 +1,205 @@
+using static Graft.Sqlite.UndoDatabase;
+
+namespace Graft.Sqlite;
+
+/// <summary>Compares one table across the databases from before the write, after the write, and now.</summary>
+internal sealed class ComparedTable
+{
+    private readonly UndoDatabase _database;
+    private readonly Lazy<(long RowId, string Condition)?> _survivor;
+
+    internal ComparedTable(UndoDatabase database, string name)
+    {
+        (_database, Name, Quoted) = (database, name, TableShape.Quoted(name));
+        Before = TableVersion.Read(database, UndoDatabase.Before, name)!;
+        After = TableVersion.Read(database, UndoDatabase.After, name);
+        Now = TableVersion.Read(database, Current, name);
+        Columns = [.. Before.Stored.Where(column => Now?.Stored.Contains(column) == true)];
+        Identity = Before.HasHiddenRowId && !Before.IsKeyedByRowId ? [.. Before.Key, Before.RowId!] : Before.Key;
+        Plan = new UndoTablePlan(RawText.Readable(name));
+        _survivor = new(FindSurvivor);
+    }
+
+    internal string Name { get; }
+
+    internal string Quoted { get; }
+
+    internal TableVersion Before { get; }
+
+    internal TableVersion? After { get; }
+
+    internal TableVersion? Now { get; }
+
+    /// <summary>The columns that are restored.</summary>
+    internal string[] Columns { get; }
+
+    /// <summary>
+    /// The key, followed by a hidden rowid. The rowid counts only if the key contains NULL, which SQLite allows in
+    /// several rows of a rowid table.
+    /// </summary>
+    internal string[] Identity { get; }
+
+    /// <summary>The rows that the write deleted or changed, by <see cref="UndoRow.Name"/>.</summary>
+    internal Dictionary<string, UndoRow> Rows { get; } = new(StringComparer.Ordinal);
+
+    internal UndoTablePlan Plan { get; }
+
+    internal IEnumerable<UndoRow> Restored => Rows.Values.Where(static row => row.Action == UndoAction.Restore);
+
+    /// <summary>Whether rows can be matched between the three databases.</summary>
+    internal bool IsComparable => HasSameKey(Now) && (After is null || HasSameKey(After));
+
+    /// <summary>
+    /// The highest row that has existed ever since the write, and a condition that it still exists. SQLite assigns a
+    /// rowid above all existing ones (https://sqlite.org/autoinc.html), so it cannot have reused a lower one.
+    /// </summary>
+    internal (long RowId, string Condition)? Survivor => _survivor.Value;
+
+    /// <summary>A condition that is true if the columns have exactly these values, whatever their collation.</summary>
+    internal static string HasValues(IEnumerable<KeyValuePair<string, string>> values) =>
+        All(
+            values.Select(static pair =>
+                pair.Value[0] is '\'' or 'X' or 'C' or 'N'
+                    ? $"{pair.Key} IS {pair.Value} COLLATE BINARY"
+                    : $"{pair.Key} IS {pair.Value} AND typeof({pair.Key})=typeof({pair.Value})"
+            )
+        );
+
+    internal string NameOf(string[] key) =>
+        string.Join(", ", Identity.Take(LengthOf(key)).Select((column, at) => $"{Before.NameOf(column)}={key[at]}"));
+
+    internal string HasKey(string[] key) =>
+        All(Identity.Take(LengthOf(key)).Select((column, at) => $"{column} IS {key[at]}"));
+
+    /// <summary>A condition that the current table has a row with this key that satisfies another condition.</summary>
+    internal string Exists(string[] key, string condition = "1") =>
+        $"EXISTS (SELECT 1 FROM {Now!.From} WHERE {HasKey(key)} AND {condition})";
+
+    /// <summary>Reads the literals of a row; null if the version has no such row.</summary>
+    internal Dictionary<string, string>? Read(TableVersion? version, string[] key)
+    {
+        if (version is null)
+        {
+            return null;
+        }
+
+        string[] columns = [.. version.Stored, .. version.Generated];
+        return _database
+            .Literals($"SELECT {string.Join(',', columns)} FROM {version.From} WHERE {HasKey(key)}")
+            .FirstOrDefault()
+            ?.Zip(columns)
+            .ToDictionary(static pair => pair.Second, static pair => pair.First, StringComparer.Ordinal);
+    }
+
+    /// <summary>A condition that a current row has these values in all columns that both have.</summary>
+    internal string Matches(Dictionary<string, string> values) =>
+        HasValues(values.Where(pair => Now!.Stored.Contains(pair.Key) && !IsHidden(pair.Key)));
+
+    /// <summary>A condition that no client has written a row since it had these values.</summary>
+    internal string IsUnchanged(Dictionary<string, string> values) =>
+        All([
+            Matches(values),
+            .. from column in Now!.Stored
+            where !values.ContainsKey(column) && !IsHidden(column)
+            select $"{column} IS ({Now.Defaults[column]})",
+        ]);
+
+    /// <summary>A condition that a row has the same unique text, such as an email address; null without one.</summary>
+    internal string? HasUniqueText(Dictionary<string, string> values) =>
+        values.Where(pair => Now!.Unique.Contains(pair.Key) && pair.Value[0] is '\'' or 'X' or 'C').ToArray()
+            is { Length: > 0 } unique
+            ? $"({string.Join(" OR ", unique.Select(static pair => HasValues([pair])))})"
+            : null;
+
+    /// <summary>Whether AUTOINCREMENT has kept SQLite from assigning a rowid again since the write.</summary>
+    internal bool IsReserved(long rowId) => After?.Sequence >= rowId && Now!.Sequence >= After.Sequence;
+
+    /// <summary>Fills <see cref="Rows"/>, and counts the rows that the write inserted.</summary>
+    /// <param name="rowsMax">The number of rows after which the comparison stops.</param>
+    internal void Compare(int rowsMax)
+    {
+        string keys = string.Join(',', Identity.Select(static column => $"b.{column}"));
+        string match = $"SELECT 1 FROM {After?.From} AS a WHERE {SameKey("a", "b")}";
+        Add($"SELECT {keys} FROM {Before.From} AS b{(After is null ? "" : $" WHERE NOT EXISTS ({match})")}", true);
+        if (After is null)
+        {
+            return;
+        }
+
+        long deleted = Rows.Count;
+        Add(
+            $"SELECT {keys} FROM {Before.From} AS b WHERE EXISTS ({match} AND NOT ({Same(Before, "b", After, "a")}))",
+            false
+        );
+        Plan.Added =
+            deleted
+            + _database
+                .Integer($"SELECT (SELECT count(*) FROM {After.From})-(SELECT count(*) FROM {Before.From})")
+                .GetValueOrDefault();
+
+        void Add(string query, bool isDeleted)
+        {
+            foreach (string[] key in _database.Literals(query).TakeWhile(_ => Rows.Count <= rowsMax))
+            {
+                Rows.Add(NameOf(key), new UndoRow(this, key, isDeleted));
+            }
+        }
+    }
+
+    internal bool HasSameKey(TableVersion? other) =>
+        other is not null && Before.Key.Length > 0 && other.Key.SequenceEqual(Before.Key) && Identity.All(other.Has);
+
+    private bool IsHidden(string column) => Now!.HasHiddenRowId && column == Now.RowId;
+
+    private int LengthOf(string[] key) => key.Contains("NULL") ? key.Length : Before.Key.Length;
+
+    private string SameKey(string left, string right)
+    {
+        string same = All(Before.Key.Select(column => $"{left}.{column} IS {right}.{column}"));
+        string isComplete = All(Before.Key.Select(column => $"{right}.{column} NOT NULL"));
+        return Identity.Length == Before.Key.Length
+            ? same
+            : $"{same} AND ({isComplete} OR {left}.{Before.RowId}={right}.{Before.RowId})";
+    }
+
+    private static string Same(TableVersion one, string left, TableVersion other, string right) =>
+        All(
+            from column in one.Stored.Skip(one.HasHiddenRowId ? 1 : 0)
+            where other.Stored.Contains(column)
+            select $"{left}.{column} IS {right}.{column} COLLATE BINARY "
+                + $"AND typeof({left}.{column})=typeof({right}.{column})"
+        );
+
+    private (long, string)? FindSurvivor()
+    {
+        if (After is null || !IsComparable || !Before.IsKeyedByRowId)
+        {
+            return null;
+        }
+
+        string same = string.Join(
+            " OR ",
+            [
+                $"({Same(After, "a", Now!, "n")})",
+                .. from column in Now!.Unique
+                where After.Has(column)
+                select $"(a.{column}=n.{column} COLLATE BINARY AND typeof(a.{column}) IN ('text','blob'))",
+            ]
+        );
+        string rowId = Before.RowId!;
+        if (
+            _database.Integer(
+                $"SELECT a.{rowId} FROM {After.From} AS a JOIN {Now.From} AS n ON n.{rowId}=a.{rowId} "
+                    + $"WHERE {same} ORDER BY a.{rowId} DESC LIMIT 1"
+            )
+            is not { } highest
+        )
+        {
+            return null;
+        }
+
+        string[] key = [Literal(highest)];
+        Dictionary<string, string> values = Read(After, key)!;
+        return (highest, Exists(key, $"({Matches(values)} OR {HasUniqueText(values) ?? "0"})"));
+    }
+}

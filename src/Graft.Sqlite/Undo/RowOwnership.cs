@@ -1,0 +1,463 @@
+using static Graft.Sqlite.UndoDatabase;
+
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Decides which rows can be restored, and under which keys, so that every row ends up with its original parent.
+/// </summary>
+/// <remarks>
+/// A key that the application chose identifies a row. A rowid that SQLite may have reused does not, so such a parent
+/// counts as the same row only with further evidence (<see cref="IdentityOf"/>).
+/// </remarks>
+internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> tables, bool enforcesKeys)
+{
+    // The number of rowids that concurrent inserts can use up between the plan and the script without failing it.
+    private const long ConcurrentInsertsMax = 100_000;
+
+    // Stay well below the highest rowid, after which SQLite assigns random ones.
+    private const long RowIdMax = long.MaxValue / 2;
+
+    private readonly List<UndoForeignKey> _keys = UndoForeignKey.ReadAll(database);
+    private readonly Dictionary<string, ComparedTable> _tables = tables.ToDictionary(
+        static table => RawText.Key(table.Name),
+        StringComparer.Ordinal
+    );
+    private readonly List<(UndoRow Row, UndoRow Parent, string Reason)> _dependencies = [];
+
+    internal void Resolve()
+    {
+        ComparedTable[] changed = [.. tables.Where(static table => table.Rows.Count > 0 && table.IsComparable)];
+        Array.ForEach(changed, FindChangedColumns);
+        foreach (UndoForeignKey key in _keys)
+        {
+            if (_tables.GetValueOrDefault(key.Child) is { IsComparable: true } child && key.ChildNow is not null)
+            {
+                FindParents(key, child);
+            }
+
+            if (_tables.GetValueOrDefault(key.Parent) is { IsComparable: true } parent && key.ChildNow is not null)
+            {
+                FindChildren(key, parent);
+            }
+        }
+
+        Array.ForEach(changed, PinSharedColumns);
+        Array.ForEach(changed, ChooseRowIds);
+        Array.ForEach(changed, FindPresentRows);
+        foreach ((UndoRow row, UndoRow parent, string reason) in _dependencies)
+        {
+            row.DependOn(parent, reason);
+            if (parent.Action is UndoAction.Present or UndoAction.RestoredEarlier)
+            {
+                string same = HasOldValues(parent);
+                Demand(row, same, database.IsTrue(same), Ambiguous(parent.Table));
+            }
+        }
+    }
+
+    /// <summary>Expressions for values that a table's new rowids must exceed.</summary>
+    internal IEnumerable<string> RowIdFloors(ComparedTable table)
+    {
+        yield return Literal(table.Rows.Values.Max(static row => IntegerOf(row.Key[0]) ?? 0));
+        if (table.Now!.Sequence is not null)
+        {
+            yield return $"(SELECT seq FROM sqlite_sequence WHERE name={SqlLiteral.Of(table.Name)} COLLATE NOCASE)";
+        }
+
+        // A new rowid must not adopt orphans.
+        foreach (UndoForeignKey key in _keys.Where(key => !enforcesKeys && key.Parent == RawText.Key(table.Name)))
+        {
+            if (key.ChildNow is { } child && key.To.SequenceEqual(table.Before.Key))
+            {
+                string highest = $"SELECT max(CAST({key.From[0]} AS INTEGER)) FROM";
+                yield return $"({highest} {child.From})";
+                if (UndoForeignKey.Having(_tables.GetValueOrDefault(key.Child)?.Before, key.From) is { } before)
+                {
+                    yield return Literal(database.Integer($"{highest} {before.From}") ?? 0);
+                }
+            }
+        }
+    }
+
+    private static string Ambiguous(ComparedTable parent) =>
+        $"its parent row in {parent.Name} was changed or replaced later, so the owner is ambiguous";
+
+    private static void Demand(UndoRow row, string condition, bool isTrue, string reason)
+    {
+        row.Preconditions = [.. row.Preconditions, condition];
+        if (!isTrue)
+        {
+            row.Skip(reason);
+        }
+    }
+
+    private static bool Changes(UndoRow row, string[] columns) => row.IsDeleted || row.Changed.Intersect(columns).Any();
+
+    // A condition that the current table has the row, with the rowids that an earlier undo assigned.
+    private static string HasOldValues(UndoRow row)
+    {
+        ComparedTable table = row.Table;
+        Dictionary<string, string> values = table.Read(table.Before, row.Key)!;
+        foreach (string column in table.Columns)
+        {
+            if (row.SourceOf(column)?.EarlierRowId is { } rowId)
+            {
+                values[column] = Literal(rowId);
+            }
+        }
+
+        return table.Exists([.. table.Identity.Select(column => values[column])], table.Matches(values));
+    }
+
+    private void FindChangedColumns(ComparedTable table)
+    {
+        foreach (UndoRow row in table.Rows.Values.Where(static row => !row.IsDeleted))
+        {
+            Dictionary<string, string> before = table.Read(table.Before, row.Key)!;
+            Dictionary<string, string> after = table.Read(table.After, row.Key)!;
+            row.Changed =
+            [
+                .. before
+                    .Keys.Skip(table.Before.HasHiddenRowId ? 1 : 0)
+                    .Where(column => after.TryGetValue(column, out string? value) && value != before[column]),
+            ];
+            if (row.Action != UndoAction.Restore)
+            {
+                continue;
+            }
+
+            if (!row.Changed.Intersect(table.Columns).Any())
+            {
+                row.Skip("the changed columns no longer exist");
+            }
+            else if (!database.IsTrue(table.Exists(row.Key, table.IsUnchanged(after))))
+            {
+                if (database.IsTrue(table.Exists(row.Key, table.Matches(before))))
+                {
+                    row.Action = UndoAction.Present;
+                }
+
+                bool exists = database.IsTrue(table.Exists(row.Key));
+                row.Skip(exists ? "it was modified by a later write" : "it was deleted by a later write");
+            }
+        }
+    }
+
+    private void FindParents(UndoForeignKey key, ComparedTable child)
+    {
+        if (!key.From.All(child.Before.Has))
+        {
+            return;
+        }
+
+        ComparedTable? table = _tables.GetValueOrDefault(key.Parent);
+        bool mayCascade = table?.Restored.Any(row => !row.IsDeleted && Changes(row, key.To)) == true;
+        var parents = new Dictionary<string, Parent>(StringComparer.Ordinal);
+        foreach (UndoRow row in child.Rows.Values.Where(row => Changes(row, key.From)))
+        {
+            row.IsRequired |= mayCascade && !row.IsDeleted;
+            if (ValuesOf(key, child, row.Key) is not { } values)
+            {
+                continue;
+            }
+
+            string isParent = key.IsParentOf(values);
+            if (!parents.TryGetValue(isParent, out Parent? parent))
+            {
+                parents[isParent] = parent = FindParent(key, isParent, []);
+            }
+
+            row.References = [.. row.References, .. key.From.Zip(key.To, (from, to) => (from, parent.Row, to))];
+            if (parent.Row is null)
+            {
+                Demand(row, parent.Condition, parent.IsTrue, parent.Reason);
+            }
+            else
+            {
+                _dependencies.Add((row, parent.Row, parent.Reason));
+            }
+        }
+    }
+
+    // Returns a row's reference before the write; null if it references nothing.
+    private string[]? ValuesOf(UndoForeignKey key, ComparedTable child, string[] row)
+    {
+        string query = $"SELECT {string.Join(',', key.From)} FROM {child.Before.From} WHERE {child.HasKey(row)}";
+        string[] values = database.Literals(query).First();
+        return values.Contains("NULL") ? null : values;
+    }
+
+    private Parent FindParent(UndoForeignKey key, string isParent, UndoForeignKey[] path)
+    {
+        ComparedTable? table = _tables.GetValueOrDefault(key.Parent);
+        string exists = key.ParentNow is { } now ? $"EXISTS (SELECT 1 FROM {now.From} WHERE {isParent})" : "0";
+        string missing = $"its parent row in {key.Parent} no longer exists";
+        if (table is null || !key.To.All(table.Before.Has))
+        {
+            return Check(exists, $"its parent row can't be identified, because {key.Parent} is new or was altered");
+        }
+
+        string query = $"SELECT {string.Join(',', table.Identity.DefaultIfEmpty("1"))} FROM {table.Before.From}";
+        if (database.Literals($"{query} WHERE {isParent}").FirstOrDefault() is not { } identity)
+        {
+            return Check(
+                enforcesKeys ? "0" : $"NOT {exists}",
+                $"it had no parent row in {table.Name} before the write"
+            );
+        }
+
+        if (!table.IsComparable || key.ParentNow is null)
+        {
+            return Check("0", $"its parent table {table.Name} was dropped or altered later");
+        }
+
+        if (table.Rows.GetValueOrDefault(table.NameOf(identity)) is { } row && Changes(row, key.To))
+        {
+            return new(row, "", false, $"its parent row in {table.Name} can't be restored");
+        }
+
+        // A key that contains a reference, such as (order, line), is only as reliable as that reference.
+        List<string> conditions = [table.Exists(identity, $"{isParent} AND ({IdentityOf(table, identity)})")];
+        foreach (UndoForeignKey outer in _keys.Where(outer => outer.Child == key.Parent).Except(path))
+        {
+            if (
+                outer.From.Intersect(key.To).Any()
+                && outer.From.All(table.Before.Has)
+                && ValuesOf(outer, table, identity) is { } values
+                && FindParent(outer, outer.IsParentOf(values), [.. path, outer]) is { Row: null } owner
+            )
+            {
+                conditions.Add(owner.Condition);
+            }
+        }
+
+        return Check(All(conditions), database.IsTrue(exists) ? Ambiguous(table) : missing);
+
+        Parent Check(string condition, string reason) => new(null, condition, database.IsTrue(condition), reason);
+    }
+
+    // A condition that the current row with this key is the row that had the key after the write.
+    private static string IdentityOf(ComparedTable table, string[] key)
+    {
+        long rowId = IntegerOf(key[0]).GetValueOrDefault();
+        if (table.Before.RowId is null || (table.Before.IsKeyedByRowId && table.IsReserved(rowId)))
+        {
+            return "1";
+        }
+
+        // The old values count too, because an earlier undo may have restored them.
+        Dictionary<string, string> after = table.Read(table.After, key)!;
+        string?[] evidence =
+        [
+            table.Matches(after),
+            table.Matches(table.Read(table.Before, key)!),
+            table.HasUniqueText(after),
+            !table.Before.IsKeyedByRowId ? $"{table.Before.RowId}={after[table.Before.RowId]}"
+            : table.Survivor is { } survivor && survivor.RowId > rowId ? survivor.Condition
+            : null,
+        ];
+        return string.Join(" OR ", evidence.OfType<string>().Distinct(StringComparer.Ordinal));
+    }
+
+    // Protects the rows that currently reference a row of the undo.
+    private void FindChildren(UndoForeignKey key, ComparedTable parent)
+    {
+        if (key.ParentNow is null || !key.To.All(parent.Before.Has) || !parent.Restored.Any())
+        {
+            return;
+        }
+
+        ComparedTable? child = _tables.GetValueOrDefault(key.Child) is { IsComparable: true } found ? found : null;
+        TableVersion? childAfter = UndoForeignKey.Having(child?.After, key.From);
+        string identity = string.Join(',', parent.Identity.Select(static column => $"p.{column}"));
+        if (childAfter is not null)
+        {
+            // Rows that outlived their parent can't follow it to a new rowid: they now reference the newer row.
+            string query =
+                $"SELECT DISTINCT {identity} FROM {childAfter.From} AS c CROSS JOIN {parent.Before.From} AS p";
+            foreach (UndoRow row in RowsOf($"{query} ON {key.Join}").Where(static row => row.IsDeleted))
+            {
+                row.IsPinned |= key.To.Contains(parent.Before.RowId);
+            }
+        }
+
+        if (parent.Before.IsKeyedByRowId && key.To.SequenceEqual(parent.Before.Key))
+        {
+            // A newer orphan may belong to a row that reused the rowid and was then deleted.
+            string isOld = childAfter is null
+                ? "0"
+                : $"EXISTS (SELECT 1 FROM {childAfter.From} AS a WHERE "
+                    + $"{All(child!.Before.Key.Concat(key.From).Select(static c => $"a.{c} IS c.{c}"))})";
+            string query =
+                $"SELECT DISTINCT {identity} FROM {key.ChildNow!.From} AS c CROSS JOIN {parent.Before.From} AS p "
+                + $"ON {key.Join} WHERE NOT EXISTS (SELECT 1 FROM {key.ParentNow.From} AS n "
+                + $"WHERE n.{key.To[0]}=p.{key.To[0]}) AND NOT {isOld}";
+            foreach (UndoRow row in RowsOf(query).Where(row => !parent.IsReserved(IntegerOf(row.Key[0]) ?? 0)))
+            {
+                row.Skip($"a newer row of {key.Child} references its rowid, so the owner is ambiguous");
+            }
+
+            ProtectChildrenOfReplacements(key, parent, child);
+        }
+
+        foreach (UndoRow row in parent.Restored.Where(row => !row.IsDeleted && Changes(row, key.To)))
+        {
+            RequireChildren(key, row, child);
+        }
+
+        IEnumerable<UndoRow> RowsOf(string query) =>
+            database.Literals(query).Select(row => parent.Rows.GetValueOrDefault(parent.NameOf(row))).OfType<UndoRow>();
+    }
+
+    // If the write deleted a row and inserted another with the same rowid, the row looks updated. Reverting it would
+    // give the children of the new row to the old one.
+    private void ProtectChildrenOfReplacements(UndoForeignKey key, ComparedTable parent, ComparedTable? child)
+    {
+        string[] others = [.. parent.Before.Stored.Except(parent.Identity)];
+        bool mayReplace = others.Length > 1 || parent.Plan.Added > 0 || parent.Rows.Values.Any(static r => r.IsDeleted);
+        if (parent.Before.Sequence is not null || !mayReplace)
+        {
+            return;
+        }
+
+        string isOld = UndoForeignKey.Having(child?.Before, key.From) is { } before
+            ? $"EXISTS (SELECT 1 FROM {before.From} AS b WHERE "
+                + $"{All(before.Key.Concat(key.From).Select(static c => $"b.{c} IS c.{c}"))})"
+            : "0";
+        string query =
+            $"SELECT DISTINCT p.{key.To[0]} FROM {key.ChildNow!.From} AS c CROSS JOIN {key.ParentNow!.From} AS p "
+            + $"ON {key.Join} WHERE NOT {isOld}";
+        UndoRow[] suspects = [.. parent.Restored.Where(row => !row.IsDeleted && !others.Except(row.Changed).Any())];
+        HashSet<string> withNewChildren = suspects.Length == 0 ? [] : [.. database.Literals(query).Select(r => r[0])];
+        foreach (UndoRow row in suspects.Where(row => withNewChildren.Contains(row.Key[0])))
+        {
+            row.Skip($"the write may have replaced it, so the owner of newer rows of {key.Child} is ambiguous");
+        }
+    }
+
+    // Reverting a referenced column would update or orphan the children, so each must be reverted too.
+    private void RequireChildren(UndoForeignKey key, UndoRow row, ComparedTable? child)
+    {
+        row.IsRequired = true;
+        string reason = $"restoring it would change or orphan a row of {key.Child} that isn't restored";
+        string children =
+            $"FROM (SELECT {string.Join(',', key.To)} FROM {key.ParentNow!.From} WHERE {row.Table.HasKey(row.Key)}) "
+            + $"AS p JOIN {key.ChildNow!.From} AS c ON {key.Join}";
+        string columns = child is null ? "1" : string.Join(',', child.Identity.Select(static column => $"c.{column}"));
+        long count = 0;
+        foreach (string[] identity in database.Literals($"SELECT {columns} {children}"))
+        {
+            if (
+                child?.Rows.GetValueOrDefault(child.NameOf(identity))
+                    is not { IsDeleted: false, Action: UndoAction.Restore } other
+                || !Changes(other, key.From)
+            )
+            {
+                row.Skip(reason);
+                return;
+            }
+
+            other.IsRequired = true;
+            row.DependOn(other, reason);
+            count++;
+        }
+
+        Demand(row, $"(SELECT count(*) {children})={Literal(count)}", isTrue: true, reason);
+    }
+
+    // A column can't follow a new rowid if it is generated, or if it also references some other row.
+    private static void PinSharedColumns(ComparedTable table)
+    {
+        foreach (UndoRow row in table.Rows.Values)
+        {
+            foreach (string column in row.References.Select(static reference => reference.Column))
+            {
+                HashSet<UndoRow?> sources = row.SourcesOf(column);
+                if (sources.Count > 1 || table.Now!.Generated.Contains(column))
+                {
+                    foreach (UndoRow source in sources.OfType<UndoRow>())
+                    {
+                        source.IsPinned = true;
+                    }
+                }
+            }
+        }
+    }
+
+    private void ChooseRowIds(ComparedTable table)
+    {
+        if (!table.Before.IsKeyedByRowId || !table.Now!.IsKeyedByRowId)
+        {
+            return;
+        }
+
+        string rowId = table.Before.RowId!;
+        long highest = database.Integer($"SELECT max({rowId}) FROM {table.Now.From}") ?? 0;
+        UndoRow[] deleted = [.. table.Restored.Where(row => row.IsDeleted && row.SourceOf(rowId) == row)];
+        bool areAllIdentical = table
+            .Rows.Values.Where(static row => row.IsDeleted)
+            .All(row => database.IsTrue(HasOldValues(row)));
+        foreach (UndoRow row in deleted)
+        {
+            // If SQLite can't have assigned the rowid, the application chose it, and another one would be invented.
+            long old = IntegerOf(row.Key[0])!.Value;
+            bool isReusable =
+                table.Before.HasHiddenRowId || (old > 0 && !table.IsReserved(old) && !(table.Survivor?.RowId > old));
+            if (!isReusable || highest > RowIdMax || old > Math.Max(highest, 0) + ConcurrentInsertsMax)
+            {
+                continue;
+            }
+
+            bool isTaken = old <= highest && database.IsTrue(table.Exists(row.Key));
+            if (
+                isTaken
+                && table.HasUniqueText(table.Read(table.Before, row.Key)!) is not null
+                && database.IsTrue(HasOldValues(row))
+            )
+            {
+                continue;
+            }
+
+            if (isTaken && areAllIdentical && !row.References.Any(static to => to.Parent?.MustMove == true))
+            {
+                row.Skip("an identical row has its rowid, and may be either this row or a newer one");
+            }
+            else if (isTaken && row.IsPinned)
+            {
+                row.Skip("its rowid was reused, and the owner of the rows that reference the rowid is ambiguous");
+            }
+            else
+            {
+                (row.MayMove, row.MustMove) = (!row.IsPinned, isTaken);
+            }
+        }
+    }
+
+    private void FindPresentRows(ComparedTable table)
+    {
+        foreach (UndoRow row in table.Rows.Values)
+        {
+            // An identical row under a reused parent key belongs to the newer parent.
+            bool hasNewParent = row.References.Any(to =>
+                to.Parent?.Action == UndoAction.Skip || row.SourceOf(to.Column)?.MustMove == true
+            );
+            if (row.Action == UndoAction.Present && hasNewParent)
+            {
+                row.Action = UndoAction.Restore;
+                row.Skip("it was modified by a later write");
+            }
+            else if (
+                row is { Action: UndoAction.Restore, IsDeleted: true, MayMove: false }
+                && !hasNewParent
+                && database.IsTrue(table.Exists(row.Key))
+                && database.IsTrue(HasOldValues(row))
+            )
+            {
+                row.Action = UndoAction.Present;
+            }
+        }
+    }
+
+    // Either a row of the undo, or a condition that the parent is still the same row.
+    private sealed record Parent(UndoRow? Row, string Condition, bool IsTrue, string Reason);
+}

@@ -1,0 +1,129 @@
+using System.Globalization;
+using static Graft.Sqlite.UndoDatabase;
+
+namespace Graft.Sqlite;
+
+/// <summary>Reads and writes the table in which undos are recorded, and the side tables of skipped rows.</summary>
+/// <remarks>
+/// A restored row that was changed afterwards looks like a later row with a reused rowid, so only a record can keep a
+/// second undo from duplicating it. Each run has one row with an empty table name, and one for each row that it
+/// renumbered or skipped. The script also looks up new rowids here, because they are assigned when it runs.
+/// </remarks>
+internal sealed class UndoJournal
+{
+    internal const string Table = "graft_undo";
+
+    private readonly Dictionary<(string Table, string Row), (long? RowId, bool IsSaved)> _earlier = [];
+    private readonly ulong _entry;
+    private readonly string _write;
+    private readonly long _run = 1;
+
+    internal UndoJournal(UndoDatabase database, UndoRequest request)
+    {
+        _entry = request.Entry;
+        _write = string.Create(CultureInfo.InvariantCulture, $"'{_entry}@{request.Time.ToUnixTimeMilliseconds()}'");
+        if (TableVersion.Read(database, Current, Table) is null)
+        {
+            return;
+        }
+
+        string query = $"SELECT table_name,row_key,new_rowid,saved,run FROM {Table} WHERE entry={_write}";
+        foreach (string[] row in database.Texts(query))
+        {
+            _run = Math.Max(_run, IntegerOf(row[4]).GetValueOrDefault() + 1);
+            _earlier[(row[0], row[1])] = (IntegerOf(row[2]), row[3] == "1");
+        }
+    }
+
+    /// <summary>A condition for the journal rows of this run.</summary>
+    internal string OfRun => $"entry={_write} AND run={Literal(_run)}";
+
+    /// <summary>Records the run. Fails if another undo of the same write has run since the plan.</summary>
+    internal string Begin =>
+        $"CREATE TABLE IF NOT EXISTS {Table}(entry TEXT, table_name TEXT, row_key TEXT, run INTEGER, "
+        + "new_rowid INTEGER, reason TEXT, saved INTEGER, PRIMARY KEY (entry, table_name, row_key)) WITHOUT ROWID;\n"
+        + $"INSERT INTO {Table} VALUES({_write},'','run {Literal(_run)}',{Literal(_run)},NULL,NULL,NULL);\n";
+
+    internal static string OutcomeQuery(string run, string[]? last) =>
+        $"SELECT table_name,row_key,new_rowid,reason FROM {Table} WHERE {run} AND saved=0 AND "
+        + $"(table_name,row_key)>({SqlLiteral.Of(last?[0] ?? "")},{SqlLiteral.Of(last?[1] ?? "")}) "
+        + "ORDER BY table_name,row_key LIMIT 2000";
+
+    /// <summary>Marks the row if an earlier run restored it.</summary>
+    internal void Recall(UndoRow row)
+    {
+        bool isListed = _earlier.TryGetValue((row.Table.Name, row.Name), out (long? RowId, bool) found);
+        if (_run > 1 && (!isListed || found.RowId is not null))
+        {
+            (row.Action, row.EarlierRowId) = (UndoAction.RestoredEarlier, found.RowId);
+        }
+    }
+
+    internal bool IsSaved(UndoRow row) => _earlier.GetValueOrDefault((row.Table.Name, row.Name)).IsSaved;
+
+    internal string SideTableOf(ComparedTable table) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Table}_{_entry}_{table.Name}");
+
+    /// <summary>Creates the side table. Its columns have no type, so that values are stored unchanged.</summary>
+    internal string CreateSideTable(ComparedTable table) =>
+        $"CREATE TABLE IF NOT EXISTS {TableShape.Quoted(SideTableOf(table))}("
+        + string.Join(',', SideColumns(table).Select(column => TableShape.Quoted(table.Before.NameOf(column))))
+        + $",{Table}_row PRIMARY KEY,{Table}_reason);\n";
+
+    /// <summary>Copies a skipped row to its side table.</summary>
+    internal string Save(UndoRow row)
+    {
+        Dictionary<string, string> values = row.Table.Read(row.Table.Before, row.Key)!;
+        string reason = SqlLiteral.Of(row.Reason!);
+        return $"REPLACE INTO {TableShape.Quoted(SideTableOf(row.Table))} VALUES("
+            + string.Join(',', SideColumns(row.Table).Select(column => values[column]))
+            + $",{SqlLiteral.Of(row.Name)},{reason});\nREPLACE INTO {Table} VALUES({Head(row)},NULL,{reason},1);\n";
+    }
+
+    /// <summary>Removes the record of a row that an earlier run skipped; empty if there is none.</summary>
+    internal string Forget(UndoRow row, bool hasSideTable) =>
+        row.Action is UndoAction.Restore or UndoAction.Present && _earlier.ContainsKey((row.Table.Name, row.Name))
+            ? $"DELETE FROM {Table} WHERE {Of(row)};\n"
+                + (
+                    hasSideTable
+                        ? $"DELETE FROM {TableShape.Quoted(SideTableOf(row.Table))} "
+                            + $"WHERE {Table}_row={SqlLiteral.Of(row.Name)};\n"
+                        : ""
+                )
+            : "";
+
+    /// <summary>Records a row as skipped if the preceding statement changed nothing.</summary>
+    internal string SkipIfMissed(UndoRow row) =>
+        $"INSERT INTO {Table} SELECT {Head(row)},NULL,'it was written during the undo',0 WHERE changes()=0;\n";
+
+    /// <summary>Assigns consecutive new rowids to those of the rows whose rowid is in use.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="rows">Rows of the table.</param>
+    /// <param name="floors">Expressions for values that the new rowids must exceed.</param>
+    internal string Renumber(ComparedTable table, IEnumerable<UndoRow> rows, IEnumerable<string> floors)
+    {
+        (string name, string rowId) = (SqlLiteral.Of(table.Name), table.Before.RowId!);
+        string highest = string.Join(
+            ',',
+            floors
+                .Append($"(SELECT max({rowId}) FROM {table.Now!.From})")
+                .Append($"(SELECT max(new_rowid) FROM {Table} WHERE {OfRun} AND table_name={name})")
+                .Select(static floor => $"coalesce({floor},0)")
+        );
+        return $"INSERT INTO {Table} SELECT {_write},{name},{SqlLiteral.Of($"{table.Before.NameOf(rowId)}=")}||{rowId},"
+            + $"{Literal(_run)},max({highest})+row_number() OVER (ORDER BY {rowId}),NULL,0 FROM {table.Now.From} "
+            + $"WHERE {rowId} IN ({string.Join(',', rows.Select(static row => row.Key[0]))});\n";
+    }
+
+    /// <summary>An expression for a row's new rowid, which is NULL if the row keeps its rowid.</summary>
+    internal string NewRowIdOf(UndoRow row) => $"(SELECT new_rowid FROM {Table} WHERE {Of(row)})";
+
+    private static IEnumerable<string> SideColumns(ComparedTable table) =>
+        table.Before.Stored.Skip(table.Before.HasHiddenRowId && table.Before.Stored.Count > 1 ? 1 : 0);
+
+    private string Of(UndoRow row) =>
+        $"entry={_write} AND table_name={SqlLiteral.Of(row.Table.Name)} AND row_key={SqlLiteral.Of(row.Name)}";
+
+    private string Head(UndoRow row) =>
+        $"{_write},{SqlLiteral.Of(row.Table.Name)},{SqlLiteral.Of(row.Name)},{Literal(_run)}";
+}

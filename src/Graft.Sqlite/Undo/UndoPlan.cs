@@ -1,0 +1,75 @@
+using System.Text.Json;
+
+namespace Graft.Sqlite;
+
+/// <summary>Everything that an undo does, and everything that it cannot restore.</summary>
+/// <param name="tables">The tables and other schema objects that the write affected.</param>
+/// <param name="journal">The journal entry of the write.</param>
+/// <param name="hasChanges">Whether there is a script to run.</param>
+internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journal, bool hasChanges)
+{
+    internal IReadOnlyList<UndoTablePlan> Tables => tables;
+
+    /// <summary>Whether there is a script to run.</summary>
+    internal bool HasChanges => hasChanges;
+
+    internal long RestoredRows => tables.Sum(static table => table.Inserted + table.Updated);
+
+    internal long SkippedRows => tables.Sum(static table => (long)table.Skipped.Count);
+
+    /// <summary>Whether the undo restores everything that the write deleted or changed.</summary>
+    internal bool IsComplete => tables.All(static table => table.Skipped.Count == 0 && table.Omission is null);
+
+    /// <summary>Returns the query for a page of the rows that the script renumbered or skipped.</summary>
+    /// <param name="last">The last row of the previous page; null for the first page.</param>
+    internal string OutcomeQuery(string[]? last) => UndoJournal.OutcomeQuery(journal, last);
+
+    /// <summary>Updates the plan to what the script did, which concurrent writes can affect.</summary>
+    /// <param name="rows">All rows of <see cref="OutcomeQuery"/> as text, with an empty string for NULL.</param>
+    /// <returns>The table and description of each row whose outcome differs from the plan.</returns>
+    internal List<(string Table, string Outcome)> RecordOutcome(IEnumerable<string[]> rows)
+    {
+        var differences = new List<(string, string)>();
+        ILookup<string, string[]> byTable = rows.ToLookup(static row => row[0], StringComparer.Ordinal);
+        foreach (UndoTablePlan table in tables)
+        {
+            Dictionary<string, long> planned = table.NewRowIds;
+            table.NewRowIds = new(StringComparer.Ordinal);
+            foreach (string[] row in byTable[table.Name].OrderBy(static row => UndoDatabase.IntegerOf(row[2])))
+            {
+                if (UndoDatabase.IntegerOf(row[2]) is not { } rowId)
+                {
+                    table.Updated--;
+                    table.Skipped.Add((row[1], row[3]));
+                    differences.Add((table.Name, $"skipped: {row[1]}: {row[3]}"));
+                    continue;
+                }
+
+                table.NewRowIds[row[1]] = rowId;
+                if (!planned.TryGetValue(row[1], out long expected) || expected != rowId)
+                {
+                    differences.Add((table.Name, $"{row[1]} has the new rowid {row[2]}"));
+                }
+            }
+
+            differences.AddRange(
+                planned.Keys.Except(table.NewRowIds.Keys).Select(row => (table.Name, $"{row} kept its rowid"))
+            );
+        }
+
+        return differences;
+    }
+
+    /// <summary>Writes the properties <c>tables</c> and <c>complete</c> into an open JSON object.</summary>
+    internal void WriteJson(Utf8JsonWriter json)
+    {
+        json.WriteStartArray("tables");
+        foreach (UndoTablePlan table in tables)
+        {
+            table.WriteJson(json);
+        }
+
+        json.WriteEndArray();
+        json.WriteBoolean("complete", IsComplete);
+    }
+}

@@ -1,0 +1,293 @@
+using System.Text;
+using static Graft.Sqlite.UndoDatabase;
+
+namespace Graft.Sqlite;
+
+/// <summary>Plans the undo of one write, and generates the SQL script that carries out the plan.</summary>
+/// <remarks>
+/// <para>
+/// The plan is the result of running the script on a copy of the current database. The script is ordinary SQL that
+/// every rule set accepts.
+/// </para>
+/// <para>
+/// The script first checks what the plan relies on, and fails without effect if a concurrent write has invalidated it.
+/// The two concurrent writes that are common on a busy table don't fail it: a row whose rowid has been taken gets a
+/// new one, and an update of a row that has been written is skipped. <see cref="UndoJournal"/> records both.
+/// </para>
+/// </remarks>
+internal sealed class UndoPlanner
+{
+    // More rows exceed a node's limits for one script (docs/reference/limits.md). This also bounds memory.
+    private const int RowsMax = 2_000_000;
+
+    // Each trial with placeholders finds only the next row of a chain that a later row blocks. This bounds their work.
+    private const int DisplacementsMax = 20_000;
+
+    private const int RowIdsPerStatement = 5000;
+    private const int SamplesMax = 3;
+    private const int SampleLengthMax = 100;
+
+    private readonly UndoDatabase _database;
+    private readonly Stream _script;
+    private readonly SchemaChanges _schema;
+    private readonly UndoJournal _journal;
+    private readonly TriggerSuspension _triggers;
+    private readonly List<ComparedTable> _tables;
+    private readonly RowOwnership _ownership;
+
+    private UndoPlanner(UndoDatabase database, UndoRequest request, List<DumpedTable> tables, Stream script)
+    {
+        (_database, _script) = (database, script);
+        (_schema, _journal, _triggers) = (new(database), new(database, request), new(database));
+        tables.ForEach(_schema.RecreateIfDropped);
+        _tables = [.. tables.Select(table => new ComparedTable(database, table.Name))];
+        _ownership = new(database, _tables, request.EnforcesForeignKeys);
+    }
+
+    private IEnumerable<UndoRow> Rows => _tables.SelectMany(static table => table.Rows.Values);
+
+    /// <summary>Computes the plan. None of the three databases is changed.</summary>
+    /// <param name="request">The write and the databases.</param>
+    /// <param name="script">
+    /// An empty, seekable stream that receives the script as UTF-8, or <see cref="Stream.Null"/> for a preview. The
+    /// script must run in one transaction.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the computation.</param>
+    /// <exception cref="DatabaseFileException">A file can't be read, or the write is too large to undo.</exception>
+    internal static UndoPlan Plan(UndoRequest request, Stream script, CancellationToken cancellationToken)
+    {
+        try
+        {
+            SqliteLibrary library = SqliteLibrary.Load(request.Library);
+            using SqliteConnection before = Open(library, request.Before);
+            List<DumpedTable> tables = DumpedTable.ParentsFirst(before, DumpedTable.ReadAll(before));
+            using SqliteConnection copy = Open(library, request.Current);
+            var database = new UndoDatabase(copy, cancellationToken);
+            database.Execute(
+                $"PRAGMA trusted_schema=OFF; PRAGMA synchronous=OFF; ATTACH {PathOf(request.Before)} AS {Before};"
+                    + $"ATTACH {PathOf(request.After)} AS {After};"
+                    + $"PRAGMA foreign_keys={(request.EnforcesForeignKeys ? "ON" : "OFF")}; BEGIN"
+            );
+            return new UndoPlanner(database, request, tables.FindAll(static t => t.Virtual is null), script).Plan(
+                tables.FindAll(static table => table.Virtual is not null)
+            );
+        }
+        catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
+        {
+            throw new DatabaseFileException(failed.Message, failed);
+        }
+    }
+
+    private static SqliteConnection Open(SqliteLibrary library, string path) =>
+        SqliteConnection.Open(library, Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+
+    private static string PathOf(string path) => SqlLiteral.Of(RawText.From(Path.GetFullPath(path)));
+
+    private UndoPlan Plan(List<DumpedTable> virtualTables)
+    {
+        int rowsLeft = RowsMax;
+        foreach (ComparedTable table in _tables)
+        {
+            _schema.Compare(table, rowsLeft);
+            rowsLeft -= table.Rows.Count;
+            if (rowsLeft < 0)
+            {
+                throw new DatabaseFileException(
+                    "the write changed more than 2 million rows, which is too many for one transaction; use graft "
+                        + "restore with --before and --to instead"
+                );
+            }
+
+            foreach (UndoRow row in table.Rows.Values)
+            {
+                _journal.Recall(row);
+            }
+
+            SchemaChanges.SkipUnfitRows(table);
+        }
+
+        _ownership.Resolve();
+        bool hasChanges = WriteScript();
+        _script.Flush();
+        _tables.ForEach(Summarize);
+        var plan = new UndoPlan(ReportLosses(virtualTables), _journal.OfRun, hasChanges);
+        var outcome = new List<string[]>();
+        for (int count = -1; hasChanges && count < outcome.Count; )
+        {
+            count = outcome.Count;
+            string query = RawText.From(plan.OutcomeQuery(outcome.LastOrDefault()));
+            outcome.AddRange(_database.Texts(query).Select(static row => Array.ConvertAll(row, RawText.Readable)));
+        }
+
+        plan.RecordOutcome(outcome);
+        return plan;
+    }
+
+    // Repeats the trial without the rejected rows until SQLite accepts all of it. Returns whether there is a script.
+    private bool WriteScript()
+    {
+        _database.Execute("PRAGMA defer_foreign_keys=ON; SAVEPOINT trial");
+        for (int displacements = 0; ; )
+        {
+            List<UndoRow> rows = [.. _tables.SelectMany(static table => table.Restored)];
+            if (rows.Count == 0 && _schema.Creation.Count == 0 && !Rows.Any(NeedsSaving))
+            {
+                return false;
+            }
+
+            ComparedTable[] written = [.. _tables.Where(static table => table.Restored.Any())];
+            Write($"PRAGMA defer_foreign_keys=ON;\n{_schema.Guard}{string.Concat(_schema.Creation)}");
+            WritePreconditions(rows);
+            Run(_journal.Begin);
+            _tables.ForEach(UpdateSideTable);
+            Array.ForEach(written, Renumber);
+            Array.ForEach(written, table => Run(_triggers.Suspend(table)));
+            var restorer = new RowRestorer(_database, _journal, _triggers, Write);
+            Dictionary<UndoRow, string> rejected = restorer.Restore(rows, displacements < DisplacementsMax);
+            if (rejected.Count == 0)
+            {
+                Array.ForEach(written, table => Run(_triggers.Resume(table)));
+                _schema.Triggers.ForEach(Run);
+                return _database.HasOpenForeignKeys
+                    ? throw new DatabaseFileException("the restored rows would violate a foreign key")
+                    : true;
+            }
+
+            displacements += restorer.Displaced.Count;
+            foreach ((UndoRow row, string reason) in rejected)
+            {
+                row.Skip(reason);
+            }
+
+            _database.Execute("ROLLBACK TO trial");
+            _script.SetLength(0);
+        }
+    }
+
+    private bool NeedsSaving(UndoRow row) => row.Action == UndoAction.Skip && !_journal.IsSaved(row);
+
+    private void WritePreconditions(List<UndoRow> rows)
+    {
+        foreach (string condition in rows.SelectMany(static row => row.Preconditions).Distinct(StringComparer.Ordinal))
+        {
+            Write(Require(condition));
+        }
+
+        foreach (UndoRow row in rows.Where(static row => row.IsRequired))
+        {
+            Write(Require(row.Table.Exists(row.Key, row.Table.IsUnchanged(row.Table.Read(row.Table.After, row.Key)!))));
+        }
+    }
+
+    private void UpdateSideTable(ComparedTable table)
+    {
+        if (table.Rows.Count == 0)
+        {
+            return;
+        }
+
+        if (table.Rows.Values.Any(NeedsSaving))
+        {
+            Run(_journal.CreateSideTable(table));
+        }
+
+        bool exists = TableVersion.Read(_database, Current, _journal.SideTableOf(table)) is not null;
+        foreach (UndoRow row in table.Rows.Values)
+        {
+            Run(NeedsSaving(row) ? _journal.Save(row) : _journal.Forget(row, exists));
+        }
+    }
+
+    private void Renumber(ComparedTable table)
+    {
+        string[]? floors = null;
+        foreach (UndoRow[] rows in table.Restored.Where(static row => row.MayMove).Chunk(RowIdsPerStatement))
+        {
+            Run(_journal.Renumber(table, rows, floors ??= [.. _ownership.RowIdFloors(table)]));
+        }
+    }
+
+    private void Summarize(ComparedTable table)
+    {
+        UndoTablePlan plan = table.Plan;
+        foreach (UndoRow row in table.Rows.Values)
+        {
+            plan.Inserted += row is { Action: UndoAction.Restore, IsDeleted: true } ? 1 : 0;
+            plan.Updated += row is { Action: UndoAction.Restore, IsDeleted: false } ? 1 : 0;
+            plan.AlreadyRestored += row.Action is UndoAction.Present or UndoAction.RestoredEarlier ? 1 : 0;
+            if (row.Action == UndoAction.Skip)
+            {
+                plan.Skipped.Add((RawText.Readable(row.Name), RawText.Readable(row.Reason!)));
+            }
+        }
+
+        if (plan.Skipped.Count > 0 && TableVersion.Read(_database, Current, _journal.SideTableOf(table)) is not null)
+        {
+            plan.SideTable = RawText.Readable(_journal.SideTableOf(table));
+        }
+
+        foreach (UndoRow row in table.Restored.Take(SamplesMax))
+        {
+            Dictionary<string, string> values = table.Read(table.Before, row.Key)!;
+            IEnumerable<string> columns = table.Columns.Except(table.Identity.Skip(table.Before.Key.Length));
+            string text = RawText.Readable(
+                string.Join(", ", columns.Select(c => $"{table.Before.NameOf(c)}={values[c]}"))
+            );
+            plan.Samples.Add(text.Length <= SampleLengthMax ? text : $"{text[..(SampleLengthMax - 4)]} ...");
+        }
+
+        if (table.Restored.Any())
+        {
+            plan.SuspendedTriggers.AddRange(_triggers.SuspendedOn(table).Select(RawText.Readable));
+            plan.MaintainedTables.AddRange(_triggers.MaintainedBy(table).Select(RawText.Readable));
+        }
+    }
+
+    private List<UndoTablePlan> ReportLosses(List<DumpedTable> virtualTables)
+    {
+        List<UndoTablePlan> plans = [.. _tables.Select(static table => table.Plan)];
+        HashSet<string> maintained =
+        [
+            .. _tables
+                .Where(static table => table.Rows.Count > 0 && !table.Plan.IsRecreated)
+                .SelectMany(_triggers.MaintainedBy),
+        ];
+        foreach (DumpedTable table in virtualTables)
+        {
+            bool hasRestoredContent = _tables.Exists(content =>
+                RawText.Key(content.Name) == RawText.Key(table.Virtual!.Content ?? "")
+                && !content.Plan.IsRecreated
+                && content.Restored.Any()
+            );
+            if (_schema.LossOf(table, maintained.Contains(RawText.Key(table.Name)), hasRestoredContent) is { } loss)
+            {
+                PlanOf(table.Name).Omit(loss);
+            }
+        }
+
+        _schema.ReportDroppedObjects(PlanOf);
+        return plans.FindAll(static plan => !plan.IsEmpty);
+
+        UndoTablePlan PlanOf(string raw)
+        {
+            string name = RawText.Readable(raw);
+            if (!plans.Exists(plan => plan.Name == name))
+            {
+                plans.Add(new UndoTablePlan(name));
+            }
+
+            return plans.Find(plan => plan.Name == name)!;
+        }
+    }
+
+    private void Run(string sql)
+    {
+        if (sql.Length > 0)
+        {
+            _database.Execute(sql);
+            Write(sql);
+        }
+    }
+
+    private void Write(string sql) => _script.Write(Encoding.Latin1.GetBytes(sql));
+}

@@ -1,0 +1,21 @@
+namespace Graft.Sqlite;
+
+/// <summary>The input of <see cref="UndoPlanner"/>.</summary>
+/// <param name="Entry">The log index of the write.</param>
+/// <param name="Time">The time of the write. Together with the index, it identifies the write across clusters.</param>
+/// <param name="Before">The path of the database as it was before the write.</param>
+/// <param name="After">The path of the database as it was immediately after the write.</param>
+/// <param name="Current">The path of a private copy of the current database. Planning needs write access.</param>
+/// <param name="EnforcesForeignKeys">Whether the cluster enforces foreign keys.</param>
+internal sealed record UndoRequest(
+    ulong Entry,
+    DateTimeOffset Time,
+    string Before,
+    string After,
+    string Current,
+    bool EnforcesForeignKeys
+)
+{
+    /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
+    internal string? Library { get; init; }
+}
