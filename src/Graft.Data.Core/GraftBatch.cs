@@ -78,7 +78,7 @@ public sealed class GraftBatch : DbBatch
     /// A command failed. <see cref="DbException.BatchCommand"/> identifies the command.
     /// </exception>
     public new GraftDataReader ExecuteReader(CommandBehavior behavior = CommandBehavior.Default) =>
-        Detached.Wait(() =>
+        SyncOverAsync.Wait(() =>
             WithFailedCommandAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None))
         );
 
@@ -111,7 +111,7 @@ public sealed class GraftBatch : DbBatch
 
     /// <inheritdoc/>
     public override int ExecuteNonQuery() =>
-        Detached.Wait(() =>
+        SyncOverAsync.Wait(() =>
             WithFailedCommandAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None))
         );
 
@@ -121,7 +121,7 @@ public sealed class GraftBatch : DbBatch
 
     /// <inheritdoc/>
     public override object? ExecuteScalar() =>
-        Detached.Wait(() =>
+        SyncOverAsync.Wait(() =>
             WithFailedCommandAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None))
         );
 
@@ -154,7 +154,7 @@ public sealed class GraftBatch : DbBatch
         [.. Enumerable.Range(0, BatchCommands.Count).SelectMany(at => BatchCommands[at].Bind(at))];
 
     private Task<T> WithFailedCommandAsync<T>(Task<T> running) =>
-        Detached.RunAsync(async () =>
+        SyncOverAsync.RunAsync(async () =>
         {
             try
             {

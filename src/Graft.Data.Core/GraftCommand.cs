@@ -141,7 +141,7 @@ public sealed class GraftCommand : DbCommand
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">The command failed.</exception>
     public new GraftDataReader ExecuteReader(CommandBehavior behavior = CommandBehavior.Default) =>
-        Detached.Wait(() => _runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None));
+        SyncOverAsync.Wait(() => _runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None));
 
     /// <summary>Executes the command and returns a reader.</summary>
     /// <returns>A reader for the results.</returns>
@@ -173,7 +173,7 @@ public sealed class GraftCommand : DbCommand
 
     /// <inheritdoc/>
     public override int ExecuteNonQuery() =>
-        Detached.Wait(() => _runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None));
+        SyncOverAsync.Wait(() => _runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None));
 
     /// <inheritdoc/>
     public override Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken) =>
@@ -181,7 +181,7 @@ public sealed class GraftCommand : DbCommand
 
     /// <inheritdoc/>
     public override object? ExecuteScalar() =>
-        Detached.Wait(() => _runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None));
+        SyncOverAsync.Wait(() => _runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None));
 
     /// <inheritdoc/>
     public override Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken) =>

@@ -11,7 +11,7 @@ public sealed partial class GraftConnection
     /// <param name="isolationLevel">The minimum isolation level. Transactions are always serializable.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     public new GraftTransaction BeginTransaction(IsolationLevel isolationLevel = IsolationLevel.Unspecified) =>
-        Detached.Wait(() => Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel))));
+        SyncOverAsync.Wait(() => Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel))));
 
     /// <inheritdoc cref="BeginTransaction(IsolationLevel)"/>
     public new GraftTransaction BeginTransaction() => BeginTransaction(IsolationLevel.Unspecified);

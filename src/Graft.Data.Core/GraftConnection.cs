@@ -109,13 +109,13 @@ public sealed partial class GraftConnection : DbConnection
 
     /// <summary>Opens the connection. The first connection of a data source waits until a node responds.</summary>
     /// <exception cref="GraftSqlException">No node responded, or authentication failed.</exception>
-    public override void Open() => Detached.Wait(() => ConnectAsync(CancellationToken.None));
+    public override void Open() => SyncOverAsync.Wait(() => ConnectAsync(CancellationToken.None));
 
     /// <inheritdoc cref="Open"/>
     public override Task OpenAsync(CancellationToken cancellationToken) => ConnectAsync(cancellationToken);
 
     /// <summary>Closes the connection and rolls back any open transaction.</summary>
-    public override void Close() => Detached.Wait(DisconnectAsync);
+    public override void Close() => SyncOverAsync.Wait(DisconnectAsync);
 
     /// <inheritdoc cref="Close"/>
     public override Task CloseAsync() => DisconnectAsync();
@@ -158,7 +158,7 @@ public sealed partial class GraftConnection : DbConnection
     /// <returns>Whether the write took effect.</returns>
     /// <exception cref="GraftSqlException">The outcome is not known yet, or can no longer be determined.</exception>
     public Task<bool> HasTakenEffectAsync(WriteId write, CancellationToken cancellationToken = default) =>
-        Detached.RunAsync(async () =>
+        SyncOverAsync.RunAsync(async () =>
         {
             OpenSession(nameof(HasTakenEffectAsync));
             try
@@ -180,14 +180,14 @@ public sealed partial class GraftConnection : DbConnection
     public static void ClearPool(GraftConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        Detached.Wait(() => SharedClusters.ClearAsync(connection.Settings.ConnectionString));
+        SyncOverAsync.Wait(() => SharedClusters.ClearAsync(connection.Settings.ConnectionString));
     }
 
     /// <summary>
     /// Clears the pools of all connections created from a connection string. Their sockets close once the currently
     /// open connections have closed.
     /// </summary>
-    public static void ClearAllPools() => Detached.Wait(SharedClusters.ClearAllAsync);
+    public static void ClearAllPools() => SyncOverAsync.Wait(SharedClusters.ClearAllAsync);
 
     /// <summary>Creates a batch associated with this connection and its active transaction.</summary>
     public new GraftBatch CreateBatch() => new(this, _transaction);
@@ -297,7 +297,7 @@ public sealed partial class GraftConnection : DbConnection
             },
             cancellation
         );
-        return Detached.RunAsync(async () =>
+        return SyncOverAsync.RunAsync(async () =>
         {
             if (await opening)
             {
@@ -322,7 +322,7 @@ public sealed partial class GraftConnection : DbConnection
             await session.AbandonAsync();
             return _cluster;
         });
-        return Detached.RunAsync(async () =>
+        return SyncOverAsync.RunAsync(async () =>
         {
             if (await closing is { } cluster)
             {

@@ -42,25 +42,25 @@ public sealed class GraftDataReader : DbDataReader
 
     /// <inheritdoc/>
     public override bool Read() =>
-        Open().Rows?.MoveNext() == true || Detached.Wait(() => _cursor.ReadAsync(CancellationToken.None));
+        Open().Rows?.MoveNext() == true || SyncOverAsync.Wait(() => _cursor.ReadAsync(CancellationToken.None));
 
     /// <inheritdoc/>
     public override Task<bool> ReadAsync(CancellationToken cancellationToken) =>
         IsCancelled(cancellationToken)
             ? Task.FromCanceled<bool>(cancellationToken)
-            : Detached.RunAsync(() => Open().ReadAsync(cancellationToken));
+            : SyncOverAsync.RunAsync(() => Open().ReadAsync(cancellationToken));
 
     /// <inheritdoc/>
-    public override bool NextResult() => Detached.Wait(() => Open().NextResultAsync(CancellationToken.None));
+    public override bool NextResult() => SyncOverAsync.Wait(() => Open().NextResultAsync(CancellationToken.None));
 
     /// <inheritdoc/>
     public override Task<bool> NextResultAsync(CancellationToken cancellationToken) =>
         IsCancelled(cancellationToken)
             ? Task.FromCanceled<bool>(cancellationToken)
-            : Detached.RunAsync(() => Open().NextResultAsync(cancellationToken));
+            : SyncOverAsync.RunAsync(() => Open().NextResultAsync(cancellationToken));
 
     /// <inheritdoc/>
-    public override void Close() => Detached.Wait(CloseAsync);
+    public override void Close() => SyncOverAsync.Wait(CloseAsync);
 
     /// <inheritdoc/>
     public override async Task CloseAsync()

@@ -61,7 +61,7 @@ public sealed class GraftDataSource : DbDataSource
     {
         if (disposing)
         {
-            Detached.Wait(() => Clusters.DisposeAsync().AsTask());
+            SyncOverAsync.Wait(() => Clusters.DisposeAsync().AsTask());
         }
 
         base.Dispose(disposing);

@@ -33,7 +33,7 @@ public sealed class GraftTransaction : DbTransaction
     /// <exception cref="GraftSqlException">
     /// The transaction was not committed, or the outcome is unknown (<see cref="GraftSqlException.IsOutcomeUnknown"/>).
     /// </exception>
-    public override void Commit() => Detached.Wait(() => EndAsync(isCommit: true));
+    public override void Commit() => SyncOverAsync.Wait(() => EndAsync(isCommit: true));
 
     /// <summary>Commits the transaction.</summary>
     /// <param name="cancellationToken">
@@ -49,7 +49,7 @@ public sealed class GraftTransaction : DbTransaction
     /// <exception cref="GraftSqlException">
     /// An earlier commit with an unknown outcome has taken effect, or may still do so.
     /// </exception>
-    public override void Rollback() => Detached.Wait(() => EndAsync(isCommit: false));
+    public override void Rollback() => SyncOverAsync.Wait(() => EndAsync(isCommit: false));
 
     /// <summary>Rolls the transaction back.</summary>
     /// <param name="cancellationToken">Has no effect.</param>
@@ -90,7 +90,7 @@ public sealed class GraftTransaction : DbTransaction
     {
         if (disposing && _connection is { } connection)
         {
-            Detached.Wait(() => connection.AbandonTransactionAsync(this));
+            SyncOverAsync.Wait(() => connection.AbandonTransactionAsync(this));
         }
 
         base.Dispose(disposing);

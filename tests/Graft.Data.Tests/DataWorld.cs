@@ -14,7 +14,7 @@ internal sealed class DataWorld
     private readonly Dictionary<string, SqliteStateMachine> _machines = [];
     private readonly List<ClusterSource> _sources = [];
 
-    static DataWorld() => Detached.Simulated = typeof(Graft.Tests.Support.WorldContext);
+    static DataWorld() => SyncOverAsync.Simulated = typeof(Graft.Tests.Support.WorldContext);
 
     private DataWorld(NodeWorld nodes)
     {

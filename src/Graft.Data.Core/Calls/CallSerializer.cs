@@ -27,7 +27,7 @@ internal sealed class CallSerializer
             _isTaken = true;
         }
 
-        return Detached.RunAsync(() => RunAsync(turn, call, cancellation));
+        return SyncOverAsync.RunAsync(() => RunAsync(turn, call, cancellation));
     }
 
     /// <summary>Runs a call without a result after all earlier calls have completed.</summary>

@@ -41,7 +41,7 @@ internal sealed class GroupWatch(GraftNode node, GraftGroup group, TimeProvider 
         };
         foreach (Member member in status.Membership.Members)
         {
-            response.Members.Add(MemberForm.Of(member, AddressOf(member.Id, status)));
+            response.Members.Add(MemberMessages.Of(member, AddressOf(member.Id, status)));
         }
 
         return response;

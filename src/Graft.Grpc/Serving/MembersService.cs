@@ -17,7 +17,7 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
             Term = view.Term.Value,
             Version = view.Index.Value,
             Changing = view.IsChanging,
-            Members = { view.Members.Select(MemberForm.Of) },
+            Members = { view.Members.Select(MemberMessages.Of) },
         };
     }
 

@@ -34,7 +34,7 @@ internal sealed class CallServer
         _outbox = new Outbox(_options.QueuedBytesMax, endpoint.Time) { OnSpaceFreed = SendWaiting };
         _budget = new ByteBudget(_options.CallsPerConnectionMax, _options.CallBytesPerConnectionMax);
         _shared = hello.Node is null ? endpoint.Calls : endpoint.NodeCalls;
-        _owner = CallShares.OwnerOf(hello);
+        _owner = SharedCallLimits.OwnerOf(hello);
         _own = hello.Node is null ? endpoint.Shares.Enter(_owner) : null;
         _deadlines = new DeadlineTimer(endpoint.Time, ExpireCalls);
     }

@@ -46,7 +46,7 @@ public sealed class Endpoint : IAsyncDisposable
         options.ThrowIfInvalid();
         (Options, Network, Time, _random, Host) = (options, network, time, random, host);
         Calls = new ByteBudget(options.CallsMax, options.CallBytesMax);
-        Shares = new CallShares(options.CallsMax, options.CallBytesMax);
+        Shares = new SharedCallLimits(options.CallsMax, options.CallBytesMax);
         NodeCalls = new ByteBudget(options.CallsMax, options.CallBytesMax);
         Snapshots = new SnapshotLimits(options.SnapshotsMax, options.SnapshotBytesPerSecond, time, options.CountWrites);
         _accepted = new AcceptedConnections(this);
@@ -97,7 +97,7 @@ public sealed class Endpoint : IAsyncDisposable
     internal ByteBudget Calls { get; }
 
     /// <summary>Each client's share of <see cref="Calls"/>.</summary>
-    internal CallShares Shares { get; }
+    internal SharedCallLimits Shares { get; }
 
     /// <summary>
     /// The budget for nodes' in-flight requests. This is separate from <see cref="Calls"/>, because client requests may

@@ -18,7 +18,7 @@ namespace Graft.Network;
 public static class InlineWork
 {
     [ThreadStatic]
-    private static GatheredWork? _gathered;
+    private static DeferredWork? _gathered;
 
     /// <summary>Whether the current thread is gathering work.</summary>
     public static bool IsGathering => _gathered is { IsOpen: true };
@@ -40,7 +40,7 @@ public static class InlineWork
     {
         // The caller may be application code that an event resumed on this thread, and that code may wait for the work.
         // So don't defer the work to the end of the event.
-        GatheredWork gathered = _gathered ??= new GatheredWork();
+        DeferredWork gathered = _gathered ??= new DeferredWork();
         gathered.IsEvent &= gathered.IsOpen;
         return GatherInEvent();
     }
@@ -52,7 +52,7 @@ public static class InlineWork
     {
         // Don't gather under an application's synchronization context or task scheduler, because those control
         // scheduling.
-        GatheredWork gathered = _gathered ??= new GatheredWork();
+        DeferredWork gathered = _gathered ??= new DeferredWork();
         if (
             gathered.IsOpen
             || SynchronizationContext.Current is not (null or SimulatedThreads { Gathers: true })
@@ -79,7 +79,7 @@ public static class InlineWork
     /// </summary>
     internal static Gathering ServeEvent()
     {
-        GatheredWork gathered = _gathered ??= new GatheredWork();
+        DeferredWork gathered = _gathered ??= new DeferredWork();
         gathered.IsEvent = true;
         return new Gathering(gathered);
     }
@@ -125,9 +125,9 @@ public static class InlineWork
     /// <summary>A scope in which the current thread gathers work.</summary>
     public readonly ref struct Gathering
     {
-        private readonly GatheredWork? _gathered;
+        private readonly DeferredWork? _gathered;
 
-        internal Gathering(GatheredWork gathered) => _gathered = gathered;
+        internal Gathering(DeferredWork gathered) => _gathered = gathered;
 
         /// <summary>Runs the gathered work.</summary>
         public void Dispose()

@@ -17,7 +17,7 @@ internal sealed class ProgramFiles : IDisposable
 
     private readonly IReadOnlyList<ProgramDatabase> _databases;
     private readonly Action<string> _warn;
-    private readonly AsideFiles _aside;
+    private readonly SetAsideFiles _aside;
     private readonly Dictionary<string, ReplicatedContent> _contents;
 
     // A file that lists the database files that were created on this machine or adopted from this machine.
@@ -33,7 +33,7 @@ internal sealed class ProgramFiles : IDisposable
     /// <param name="warn">Logs a warning.</param>
     internal ProgramFiles(IReadOnlyList<ProgramDatabase> databases, string home, MachineBoot boot, Action<string> warn)
     {
-        (_databases, _warn, _aside) = (databases, warn, new AsideFiles(home));
+        (_databases, _warn, _aside) = (databases, warn, new SetAsideFiles(home));
         _knownPath = Path.Join(home, "program-files");
         _lastRunPath = Path.Join(home, "program-run");
         _contents = databases.ToDictionary(
@@ -77,7 +77,7 @@ internal sealed class ProgramFiles : IDisposable
             string[] changed = [.. _changed.Where(static database => database.Exists).Select(DescribeChanged)];
             return (
                 aside.Length + changed.Length,
-                string.Join('\n', changed.Concat(aside.TakeLast(AsideNotesMax).Select(AsideFiles.Describe)))
+                string.Join('\n', changed.Concat(aside.TakeLast(AsideNotesMax).Select(SetAsideFiles.Describe)))
             );
         }
     }
@@ -171,7 +171,7 @@ internal sealed class ProgramFiles : IDisposable
         $"{database.RealPath} was modified outside of Graft, and the cluster doesn't have these changes. "
         + "The file will be moved aside when the application starts on this machine. "
         + "To replace the cluster's database with this file, copy the file to the machine that runs the application, "
-        + $"and run this command there: {AsideFiles.RestoreCommand(database.Path, "COPY")}";
+        + $"and run this command there: {SetAsideFiles.RestoreCommand(database.Path, "COPY")}";
 
     private void Replace(ProgramDatabase database, PageSource source, CancellationToken cancellation)
     {
@@ -179,7 +179,7 @@ internal sealed class ProgramFiles : IDisposable
         ReplicatedContent content = _contents[database.Name];
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         ulong? old = ContentDigest.Compute(path, hashes: null, cancellation);
-        bool isHalfMoved = AsideFiles.IsHalfMoved(path, SuffixOf(database));
+        bool isHalfMoved = SetAsideFiles.IsHalfMoved(path, SuffixOf(database));
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
         if (!mustKeep)
         {
@@ -211,10 +211,10 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     private void MoveAside(ProgramDatabase database) =>
-        _warn(AsideFiles.Describe(_aside.Move(database.RealPath, SuffixOf(database))));
+        _warn(SetAsideFiles.Describe(_aside.Move(database.RealPath, SuffixOf(database))));
 
     private string SuffixOf(ProgramDatabase database) =>
-        IsKnown(database) ? AsideFiles.NotReplicated : AsideFiles.BeforeGraft;
+        IsKnown(database) ? SetAsideFiles.NotReplicated : SetAsideFiles.BeforeGraft;
 
     private void MarkKnown(ProgramDatabase database)
     {

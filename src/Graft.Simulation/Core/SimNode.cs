@@ -57,7 +57,7 @@ internal sealed class SimNode(int slot, CoreDisk disk, bool isWitness)
 
     internal SimFetch Fetch { get; } = new();
 
-    internal SimRest Rest { get; } = new();
+    internal SimQuiescence Rest { get; } = new();
 
     internal SimHealth Health { get; } = new();
 
@@ -137,7 +137,7 @@ internal sealed class SimFetch
 }
 
 /// <summary>The liveness information that a machine's core relies on while quiesced.</summary>
-internal sealed class SimRest
+internal sealed class SimQuiescence
 {
     /// <summary>
     /// The term and leader under which the core is quiesced, as of the last Turn, or null if it is active.

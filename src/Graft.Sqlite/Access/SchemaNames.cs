@@ -47,7 +47,7 @@ internal sealed class SchemaNames
             (schemaObject.Type[0] == (byte)'v' || schemaObject.Type[1] == (byte)'r')
             && OwnNames.IsSchemaIn(schemaObject.Sql)
         );
-        ViewsOfSchema = ShownView.FindAll(objects);
+        ViewsOfSchema = VisibleView.FindAll(objects);
         ViewsOfOwn = MentionsInternalTables && connection is not null ? FindViewsOfOwn(connection, objects, costs) : [];
     }
 
@@ -67,7 +67,7 @@ internal sealed class SchemaNames
     internal IReadOnlySet<string> ViewsOfOwn { get; }
 
     /// <summary>The views that may expose the schema.</summary>
-    internal IReadOnlyList<ShownView> ViewsOfSchema { get; }
+    internal IReadOnlyList<VisibleView> ViewsOfSchema { get; }
 
     /// <summary>
     /// Views and virtual tables. Reads of these cannot be detected from the pages that a statement opens.

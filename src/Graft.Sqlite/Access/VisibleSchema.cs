@@ -99,14 +99,17 @@ internal static class VisibleSchema
         var tokens = new SqlTokens();
         tokens.Read(sql);
         int first = FirstOfSelect(sql, tokens);
-        List<ShownView> views = first < 0 ? [] : ViewsIn(sql, names);
+        List<VisibleView> views = first < 0 ? [] : ViewsIn(sql, names);
         if (first < 0 || (!isNamed && views.Count == 0) || CallsTableMain(sql, tokens))
         {
             return null;
         }
 
         HashSet<string> cteNames = CteNames(sql, tokens);
-        ShownView[] shown = [.. views.Where(view => !cteNames.Contains(view.Folded) && !cteNames.Any(view.Words.Has))];
+        VisibleView[] shown =
+        [
+            .. views.Where(view => !cteNames.Contains(view.Folded) && !cteNames.Any(view.Words.Has)),
+        ];
         var hidden = new HashSet<string>(shown.Select(static view => view.Folded), StringComparer.Ordinal);
         foreach ((string name, _) in Tables)
         {
@@ -126,12 +129,12 @@ internal static class VisibleSchema
             separator = ", ";
         }
 
-        foreach (ShownView view in shown)
+        foreach (VisibleView view in shown)
         {
             text.Write(Encoding.UTF8.GetBytes($"{separator}{TableShape.Quoted(view.Name)}"));
             var parts = new SqlTokens();
             parts.Read(view.Sql);
-            text.Write(view.Sql.AsSpan(EndOf(parts[ShownView.NameAt])..view.Select));
+            text.Write(view.Sql.AsSpan(EndOf(parts[VisibleView.NameAt])..view.Select));
             text.Write("("u8);
             Write(text, view.Sql, parts, view.Select, hidden, mayUseTable: true);
 
@@ -173,18 +176,18 @@ internal static class VisibleSchema
     }
 
     // Returns the schema-exposing views that the statement names, directly or through other such views.
-    private static List<ShownView> ViewsIn(ReadOnlySpan<byte> sql, SchemaNames names)
+    private static List<VisibleView> ViewsIn(ReadOnlySpan<byte> sql, SchemaNames names)
     {
         if (names.ViewsOfSchema.Count == 0)
         {
             return [];
         }
 
-        var found = new List<ShownView>();
+        var found = new List<VisibleView>();
         var words = new List<SqlWords> { new(sql) };
         for (int i = 0; i < words.Count; i++)
         {
-            foreach (ShownView view in names.ViewsOfSchema)
+            foreach (VisibleView view in names.ViewsOfSchema)
             {
                 if (!found.Contains(view) && words[i].Has(view.Folded))
                 {

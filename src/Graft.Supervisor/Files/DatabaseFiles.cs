@@ -14,7 +14,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     private const int StateSize = 48;
     private const uint StateVersion = 3007000;
 
-    private readonly SqliteKeeper _keeper;
+    private readonly WalModeConnection _keeper;
     private readonly int _main;
     private readonly int _log;
     private readonly int _shared;
@@ -37,7 +37,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         _main = Linux.Open(path, ReadWriteCreate);
         Linux.Read(_main, before, 0);
         bool hasLog = new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
-        _keeper = new SqliteKeeper(path);
+        _keeper = new WalModeConnection(path);
         PageSize = _keeper.PageSize;
         Linux.Read(_main, after, 0);
         IsChanged = hasLog || !before.SequenceEqual(after);
@@ -145,7 +145,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     /// <summary>
     /// Returns whether a file is the main file, the WAL or the shared memory. This process must not open those files
-    /// again; see <see cref="SqliteKeeper"/>.
+    /// again; see <see cref="WalModeConnection"/>.
     /// </summary>
     internal bool Has(FileIdentity file) => file == Main || file == Log || file == Shared;
 
@@ -303,8 +303,8 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     }
 
     // Sets SQLite's SHARED lock on the main file, which keeps the database in WAL mode (SHARED_FIRST and SHARED_SIZE in
-    // SQLite's os.h). Unlike the lock of SqliteKeeper, this lock belongs to the open file description, so it survives
-    // when a descriptor from Reopen is closed.
+    // SQLite's os.h). Unlike the lock of WalModeConnection, this lock belongs to the open file description, so it
+    // survives when a descriptor from Reopen is closed.
     private bool SetSharedLock(bool isLocked)
     {
         const int SetDescriptionLock = 37;

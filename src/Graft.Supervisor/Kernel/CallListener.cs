@@ -15,7 +15,7 @@ internal sealed unsafe class CallListener : IHeldWrites
     // IOV_MAX of Linux.
     private const int VectorsMax = 1024;
 
-    private readonly Piece[] _vectors = new Piece[VectorsMax];
+    private readonly IoVector[] _vectors = new IoVector[VectorsMax];
 
     internal CallListener(int file)
     {
@@ -86,7 +86,7 @@ internal sealed unsafe class CallListener : IHeldWrites
         }
 
         long length = 0;
-        foreach (Piece piece in _vectors.AsSpan(0, count))
+        foreach (IoVector piece in _vectors.AsSpan(0, count))
         {
             if (piece.Length is < 0 or > int.MaxValue)
             {
@@ -112,7 +112,7 @@ internal sealed unsafe class CallListener : IHeldWrites
             return TryReadMemory(write.Process, write.Address, page);
         }
 
-        fixed (Piece* remote = _vectors)
+        fixed (IoVector* remote = _vectors)
         {
             return TryReadVectors(write.Process, write.Address, write.Vectors)
                 && TryGather(write.Process, remote, write.Vectors, page);
@@ -125,15 +125,15 @@ internal sealed unsafe class CallListener : IHeldWrites
 
     internal static bool TryReadMemory(int process, ulong address, Span<byte> to)
     {
-        var remote = new Piece { Start = unchecked((nint)address), Length = to.Length };
+        var remote = new IoVector { Start = unchecked((nint)address), Length = to.Length };
         return TryGather(process, &remote, 1, to);
     }
 
-    private static bool TryGather(int process, Piece* remote, int count, Span<byte> to)
+    private static bool TryGather(int process, IoVector* remote, int count, Span<byte> to)
     {
         fixed (byte* start = to)
         {
-            var local = new Piece { Start = (nint)start, Length = to.Length };
+            var local = new IoVector { Start = (nint)start, Length = to.Length };
             return Linux.Call(SystemCall.ReadMemory, process, (nint)(&local), 1, (nint)remote, count) == to.Length;
         }
     }
@@ -177,7 +177,7 @@ internal sealed unsafe class CallListener : IHeldWrites
         internal int TargetFlags;
     }
 
-    private struct Piece
+    private struct IoVector
     {
         internal nint Start;
         internal nint Length;

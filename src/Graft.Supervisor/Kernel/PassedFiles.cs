@@ -30,7 +30,7 @@ internal static unsafe class PassedFiles
         files.CopyTo(new Span<int>(control + HeaderSize, CountMax));
         fixed (byte* start = bytes)
         {
-            var piece = new Piece { Start = start, Length = bytes.Length };
+            var piece = new IoVector { Start = start, Length = bytes.Length };
             var message = new Message
             {
                 Pieces = &piece,
@@ -57,7 +57,7 @@ internal static unsafe class PassedFiles
         files.Fill(-1);
         fixed (byte* start = bytes)
         {
-            var piece = new Piece { Start = start, Length = bytes.Length };
+            var piece = new IoVector { Start = start, Length = bytes.Length };
             int controlLength = HeaderSize + (files.Length * sizeof(int));
             var message = new Message
             {
@@ -81,14 +81,14 @@ internal static unsafe class PassedFiles
     {
         internal nint Name;
         internal nint NameLength;
-        internal Piece* Pieces;
+        internal IoVector* Pieces;
         internal nint Count;
         internal byte* Control;
         internal nint ControlLength;
         internal nint Flags;
     }
 
-    private struct Piece
+    private struct IoVector
     {
         internal byte* Start;
         internal nint Length;

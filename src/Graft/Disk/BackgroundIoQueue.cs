@@ -40,7 +40,7 @@ internal sealed class BackgroundIoQueue : IDisposable
         {
             if (!_isStopping)
             {
-                _scheduler.Post(new LaneTurn(work, _failure));
+                _scheduler.Post(new WorkItem(work, _failure));
             }
 
             return;
@@ -121,7 +121,7 @@ internal sealed class BackgroundIoQueue : IDisposable
         }
     }
 
-    private sealed class LaneTurn(Action work, INodeFailure failure) : IThreadPoolWorkItem
+    private sealed class WorkItem(Action work, INodeFailure failure) : IThreadPoolWorkItem
     {
         public void Execute()
         {

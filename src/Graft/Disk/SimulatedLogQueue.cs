@@ -14,7 +14,7 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
 {
     private readonly BatchWriter _writer;
     private readonly DeadlineQueue _deadlines;
-    private readonly Borrower _borrower;
+    private readonly InlineWriter _borrower;
 
     // Whether a batch is being fsynced, and whether the simulated fsync latency has elapsed.
     private bool _isFlushing;
@@ -34,7 +34,7 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
         : base(scheduler, failure)
     {
         (_writer, _deadlines) = (new BatchWriter(log, options, deadlines.Time), deadlines);
-        _borrower = new Borrower(this);
+        _borrower = new InlineWriter(this);
     }
 
     /// <summary>The latency of the next fsync and the clock used for the delay.</summary>
@@ -150,7 +150,7 @@ internal sealed class SimulatedLogQueue : Actor, ILogQueue, IDeadline
     }
 
     /// <summary>Writes inline on the submitting thread, as <see cref="ThreadLogQueue"/> does.</summary>
-    private sealed class Borrower(SimulatedLogQueue queue) : ILongWork
+    private sealed class InlineWriter(SimulatedLogQueue queue) : ILongWork
     {
         public bool IsUrgent => true;
 

@@ -26,7 +26,7 @@ public static class ExternalStateMachine
     public static IStateMachine Once(string path, ExternalOptions? options = null)
     {
         ExternalOptions valid = Check(path, options);
-        return new OnceMachine(new ProcessHost(path, valid), valid);
+        return new OneShotMachine(new ProcessHost(path, valid), valid);
     }
 
     /// <summary>

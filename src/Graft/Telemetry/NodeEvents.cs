@@ -23,7 +23,7 @@ internal sealed partial class NodeEvents : Actor
     private readonly NodeId _node;
     private readonly NodeClock _clock;
     private readonly Lock _gate = new();
-    private readonly Dictionary<(int Id, NetworkEventKind? Kind, NodeId? Peer), Storm> _storms = [];
+    private readonly Dictionary<(int Id, NetworkEventKind? Kind, NodeId? Peer), Suppression> _storms = [];
     private List<Action<ILogger>> _lines = [];
     private List<Action<ILogger>> _writing = [];
 
@@ -225,9 +225,9 @@ internal sealed partial class NodeEvents : Actor
         (int, NetworkEventKind?, NodeId?) id = (eventId, kind, peer);
         lock (_gate)
         {
-            if (!_storms.TryGetValue(id, out Storm storm))
+            if (!_storms.TryGetValue(id, out Suppression storm))
             {
-                storm = new Storm(now, TimeSpan.Zero, 0);
+                storm = new Suppression(now, TimeSpan.Zero, 0);
             }
             else if (now < storm.Until)
             {
@@ -241,7 +241,7 @@ internal sealed partial class NodeEvents : Actor
                 !continues ? QuietMin
                 : storm.Quiet * 2 < QuietMax ? storm.Quiet * 2
                 : QuietMax;
-            _storms[id] = new Storm(now + quiet, quiet, 0);
+            _storms[id] = new Suppression(now + quiet, quiet, 0);
             return storm.Omitted;
         }
     }
@@ -262,7 +262,7 @@ internal sealed partial class NodeEvents : Actor
     /// <param name="Until">The time until which events are suppressed.</param>
     /// <param name="Quiet">The length of the current suppression interval.</param>
     /// <param name="Omitted">The number of suppressed events.</param>
-    private readonly record struct Storm(Instant Until, TimeSpan Quiet, long Omitted);
+    private readonly record struct Suppression(Instant Until, TimeSpan Quiet, long Omitted);
 
     private static partial class Log
     {

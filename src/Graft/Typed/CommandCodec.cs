@@ -27,7 +27,7 @@ internal sealed class CommandCodec<TCommand>
     internal CommandCodec(JsonTypeInfo<TCommand> commands)
     {
         _declared = commands;
-        _whole = StrictJson.Of(commands, refusesUnknown: true, NeededMembers.WithoutDefault);
+        _whole = StrictJson.Of(commands, refusesUnknown: true, RequiredMembers.WithoutDefault);
         _json = new LosslessJson<TCommand>(commands, _whole);
     }
 

@@ -23,8 +23,8 @@ public sealed class LosslessJson<T>
     /// <summary>Creates a serializer from a type's JSON metadata.</summary>
     /// <param name="type">The JSON metadata for writing and reading values.</param>
     public LosslessJson(JsonTypeInfo<T> type)
-        : this(type, StrictJson.Of(type, refusesUnknown: true, NeededMembers.Declared)) =>
-        _complete = StrictJson.Of(type, refusesUnknown: false, NeededMembers.All);
+        : this(type, StrictJson.Of(type, refusesUnknown: true, RequiredMembers.Declared)) =>
+        _complete = StrictJson.Of(type, refusesUnknown: false, RequiredMembers.All);
 
     /// <param name="declared">The application's metadata, used to detect losses.</param>
     /// <param name="type">The metadata used to write and read values.</param>

@@ -24,7 +24,7 @@ internal static class StrictJson
     /// <returns>
     /// The strict contract. A manually built contract cannot be recreated, and is returned unchanged.
     /// </returns>
-    internal static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> declared, bool refusesUnknown, NeededMembers needed)
+    internal static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> declared, bool refusesUnknown, RequiredMembers needed)
     {
         JsonSerializerOptions options = declared.Options;
         if (
@@ -37,8 +37,8 @@ internal static class StrictJson
         }
 
         // If the options omit members with certain values, valid JSON may lack some of the type's members.
-        NeededMembers written =
-            options.DefaultIgnoreCondition == JsonIgnoreCondition.Never ? needed : NeededMembers.Declared;
+        RequiredMembers written =
+            options.DefaultIgnoreCondition == JsonIgnoreCondition.Never ? needed : RequiredMembers.Declared;
         var strict = new JsonSerializerOptions(options)
         {
             TypeInfoResolver = resolver.WithAddedModifier(type => Tighten(type, written)),
@@ -49,7 +49,7 @@ internal static class StrictJson
         return (JsonTypeInfo<T>)strict.GetTypeInfo(typeof(T));
     }
 
-    private static void Tighten(JsonTypeInfo type, NeededMembers needed)
+    private static void Tighten(JsonTypeInfo type, RequiredMembers needed)
     {
         if (type.Kind != JsonTypeInfoKind.Object)
         {
@@ -78,8 +78,8 @@ internal static class StrictJson
                 // constructor instead.
                 property.Set ??= static (_, _) => { };
                 property.IsRequired |=
-                    needed == NeededMembers.All
-                    || (needed == NeededMembers.WithoutDefault && IsWithoutDefault(property));
+                    needed == RequiredMembers.All
+                    || (needed == RequiredMembers.WithoutDefault && IsWithoutDefault(property));
             }
         }
     }
@@ -99,7 +99,7 @@ internal static class StrictJson
 /// <summary>
 /// Specifies which members the JSON must contain, in addition to those that the type declares as required.
 /// </summary>
-internal enum NeededMembers
+internal enum RequiredMembers
 {
     /// <summary>No additional members.</summary>
     Declared,

@@ -7,8 +7,8 @@ internal sealed partial class ScriptedCluster
 {
     private const int DeliveriesMax = 100_000;
 
-    private readonly List<LabFlight> _flights = [];
-    private readonly List<LabRule> _rules = [];
+    private readonly List<InFlightMessage> _flights = [];
+    private readonly List<NetworkFaultRule> _rules = [];
     private readonly HashSet<(NodeId From, NodeId To)> _cuts = [];
     private readonly List<StepOutcome> _outcomes = [];
 
@@ -79,8 +79,8 @@ internal sealed partial class ScriptedCluster
     /// <summary>Holds matching messages, including those in flight, until <see cref="Release()"/>.</summary>
     internal void Hold(Func<Message, bool> matches)
     {
-        _rules.Add(new LabRule(matches, copies: 1, holds: true, times: -1));
-        foreach (LabFlight flight in _flights)
+        _rules.Add(new NetworkFaultRule(matches, copies: 1, holds: true, times: -1));
+        foreach (InFlightMessage flight in _flights)
         {
             flight.IsHeld |= matches(flight.Envelope.Message);
         }
@@ -96,7 +96,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Releases matching held messages. The hold rules still apply to later messages.</summary>
     internal void Release(Func<Message, bool> matches)
     {
-        foreach (LabFlight flight in _flights.Where(flight => matches(flight.Envelope.Message)))
+        foreach (InFlightMessage flight in _flights.Where(flight => matches(flight.Envelope.Message)))
         {
             flight.IsHeld = false;
         }
@@ -106,14 +106,14 @@ internal sealed partial class ScriptedCluster
     /// Drops the next <paramref name="times"/> matching messages, or by default all of them until <see cref="Heal"/>.
     /// </summary>
     internal void Drop(Func<Message, bool> matches, int times = -1) =>
-        _rules.Add(new LabRule(matches, copies: 0, holds: false, times));
+        _rules.Add(new NetworkFaultRule(matches, copies: 0, holds: false, times));
 
     /// <summary>Drops matching messages that are currently in flight.</summary>
     internal int DropInFlight(Func<Message, bool> matches) =>
         _flights.RemoveAll(flight => matches(flight.Envelope.Message));
 
     internal void Duplicate(Func<Message, bool> matches, int copies = 2) =>
-        _rules.Add(new LabRule(matches, copies, holds: false, times: -1));
+        _rules.Add(new NetworkFaultRule(matches, copies, holds: false, times: -1));
 
     /// <summary>
     /// Delivers all messages, and the replies they cause, until none is deliverable. Time does not advance.
@@ -139,7 +139,7 @@ internal sealed partial class ScriptedCluster
             return null;
         }
 
-        LabFlight flight = _flights[position];
+        InFlightMessage flight = _flights[position];
         _flights.RemoveAt(position);
         return Inject(flight.Envelope);
     }
@@ -149,7 +149,7 @@ internal sealed partial class ScriptedCluster
 
     internal StepOutcome Inject(Envelope envelope, ulong? at = null)
     {
-        if (!_nodes.TryGetValue(at ?? envelope.Message.To.Value, out LabNode? node) || !node.IsUp)
+        if (!_nodes.TryGetValue(at ?? envelope.Message.To.Value, out ScriptedNode? node) || !node.IsUp)
         {
             return StepOutcome.NotForUs;
         }
@@ -182,8 +182,8 @@ internal sealed partial class ScriptedCluster
             Sequence = 1,
         };
 
-    private bool IsDeliverable(LabFlight flight) =>
-        !flight.IsHeld && !(_nodes.TryGetValue(flight.To.Value, out LabNode? node) && node.IsPaused);
+    private bool IsDeliverable(InFlightMessage flight) =>
+        !flight.IsHeld && !(_nodes.TryGetValue(flight.To.Value, out ScriptedNode? node) && node.IsPaused);
 
     private void Post(Envelope envelope)
     {
@@ -196,7 +196,7 @@ internal sealed partial class ScriptedCluster
 
         int copies = 1;
         bool isHeld = false;
-        foreach (LabRule rule in _rules)
+        foreach (NetworkFaultRule rule in _rules)
         {
             if (rule.Takes(message))
             {
@@ -207,7 +207,7 @@ internal sealed partial class ScriptedCluster
 
         for (int copy = 0; copy < copies; copy++)
         {
-            _flights.Add(new LabFlight(envelope, Now + Latency, isHeld));
+            _flights.Add(new InFlightMessage(envelope, Now + Latency, isHeld));
         }
     }
 
@@ -218,7 +218,7 @@ internal sealed partial class ScriptedCluster
             return false;
         }
 
-        LabNode source = _nodes[wanted.From.Value];
+        ScriptedNode source = _nodes[wanted.From.Value];
         if (!source.IsUp)
         {
             return false;

@@ -6,7 +6,7 @@ namespace Graft.Consensus.Tests;
 internal sealed partial class ScriptedCluster
 {
     /// <summary>Receives every event, if set.</summary>
-    internal LabNarrator? Narrator { get; set; }
+    internal ClusterTracer? Narrator { get; set; }
 
     internal bool Knows(ulong id) => _nodes.ContainsKey(id);
 
@@ -16,7 +16,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Advances time to the node's next deadline and ticks only that node.</summary>
     internal void Tick(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         if (node.Core.NextDeadline != Instant.Never)
         {
             Now = Instant.Later(Now, node.Clock.When(node.Core.NextDeadline));
@@ -32,8 +32,8 @@ internal sealed partial class ScriptedCluster
     /// </summary>
     internal void DeliverWithSnapshot(ulong id, Func<Message, bool> matches, SnapshotImage image)
     {
-        LabNode node = _nodes[id];
-        LabFlight flight = _flights.First(flight => matches(flight.Envelope.Message));
+        ScriptedNode node = _nodes[id];
+        InFlightMessage flight = _flights.First(flight => matches(flight.Envelope.Message));
         _flights.Remove(flight);
         node.Host!.Receive(flight.Envelope, node.Clock.Read(Now));
         node.Host.ReceiveSnapshot(image, node.Clock.Read(Now));
@@ -41,7 +41,7 @@ internal sealed partial class ScriptedCluster
     }
 
     // DURABLE: an entry committed by a leader is on disk on a majority of each half of the entry's configuration.
-    private void CheckStored(LabNode node)
+    private void CheckStored(ScriptedNode node)
     {
         RaftCore core = node.Core;
         if (core.Role != Role.Leader || core.CommitIndex <= core.Log.Base.Index)
@@ -62,7 +62,7 @@ internal sealed partial class ScriptedCluster
         int stored = 0;
         foreach (NodeId voter in voters)
         {
-            stored += _nodes.TryGetValue(voter.Value, out LabNode? node) && Holds(node.Disk, entry) ? 1 : 0;
+            stored += _nodes.TryGetValue(voter.Value, out ScriptedNode? node) && Holds(node.Disk, entry) ? 1 : 0;
         }
 
         return voters.Length == 0 || stored > voters.Length / 2;

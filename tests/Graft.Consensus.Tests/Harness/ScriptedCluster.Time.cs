@@ -57,7 +57,7 @@ internal sealed partial class ScriptedCluster
     private Instant NextEvent()
     {
         Instant next = Instant.Never;
-        foreach (LabFlight flight in _flights)
+        foreach (InFlightMessage flight in _flights)
         {
             if (IsDeliverable(flight))
             {
@@ -65,7 +65,7 @@ internal sealed partial class ScriptedCluster
             }
         }
 
-        foreach (LabNode node in _nodes.Values)
+        foreach (ScriptedNode node in _nodes.Values)
         {
             if (node.IsUp && !node.IsPaused)
             {
@@ -82,7 +82,7 @@ internal sealed partial class ScriptedCluster
         _standstill = next > Now ? 0 : _standstill + 1;
         Assert.True(_standstill < DeliveriesMax, "Somebody's deadline has come and never goes.");
         Now = Instant.Later(Now, next);
-        foreach (LabNode node in _nodes.Values)
+        foreach (ScriptedNode node in _nodes.Values)
         {
             if (node.IsUp && !node.IsPaused && node.Clock.Read(Now) >= node.Core.NextDeadline)
             {
@@ -95,7 +95,7 @@ internal sealed partial class ScriptedCluster
             _flights.FindIndex(flight => IsDeliverable(flight) && flight.Due <= Now) is var position && position >= 0
         )
         {
-            LabFlight flight = _flights[position];
+            InFlightMessage flight = _flights[position];
             _flights.RemoveAt(position);
             Inject(flight.Envelope);
         }

@@ -12,7 +12,7 @@ namespace Graft.Consensus.Tests;
 /// which takes no time) or until time advances (<see cref="Run"/>). Disk writes complete immediately unless the disk is
 /// stalled.
 /// </para>
-/// <para>After every event, <see cref="LabChecks"/> checks each affected core and the whole history.</para>
+/// <para>After every event, <see cref="HistoryChecks"/> checks each affected core and the whole history.</para>
 /// </remarks>
 internal sealed partial class ScriptedCluster
 {
@@ -21,9 +21,9 @@ internal sealed partial class ScriptedCluster
 
     internal static readonly ClusterId Cluster = new(1);
 
-    private readonly SortedDictionary<ulong, LabNode> _nodes = [];
+    private readonly SortedDictionary<ulong, ScriptedNode> _nodes = [];
     private readonly Func<ulong, Incarnation, RaftOptions> _options;
-    private readonly LabChecks _checks = new();
+    private readonly HistoryChecks _checks = new();
     private readonly SortedDictionary<ulong, ReadResult> _reads = [];
     private ulong _lastRead;
 
@@ -39,14 +39,14 @@ internal sealed partial class ScriptedCluster
         }
     }
 
-    internal LabNode this[ulong id] => _nodes[id];
+    internal ScriptedNode this[ulong id] => _nodes[id];
 
-    internal IEnumerable<LabNode> Nodes => _nodes.Values;
+    internal IEnumerable<ScriptedNode> Nodes => _nodes.Values;
 
-    internal IEnumerable<LabNode> Up => _nodes.Values.Where(node => node.IsUp);
+    internal IEnumerable<ScriptedNode> Up => _nodes.Values.Where(node => node.IsUp);
 
     /// <summary>The leader of the highest term, or null.</summary>
-    internal LabNode? Leader => Up.Where(node => node.Role == Role.Leader).MaxBy(node => node.Term.Value);
+    internal ScriptedNode? Leader => Up.Where(node => node.Role == Role.Leader).MaxBy(node => node.Term.Value);
 
     /// <summary>The results of all finished leadership transfers, in order.</summary>
     internal List<TransferResult> Transfers { get; } = [];
@@ -63,15 +63,15 @@ internal sealed partial class ScriptedCluster
         };
 
     /// <summary>Starts a single node, bootstrapped with the given initial membership.</summary>
-    internal LabNode Found(ulong id, Membership founding) => AddNode(id, new CoreDisk(founding));
+    internal ScriptedNode Found(ulong id, Membership founding) => AddNode(id, new CoreDisk(founding));
 
     /// <summary>Starts a node with an empty disk and no knowledge of the cluster.</summary>
-    internal LabNode Join(ulong id) => AddNode(id, new CoreDisk());
+    internal ScriptedNode Join(ulong id) => AddNode(id, new CoreDisk());
 
     /// <summary>
     /// Simulates the permanent loss of the disk of <paramref name="id"/>. Its machine comes back as a new node.
     /// </summary>
-    internal LabNode Wipe(ulong id, ulong newId)
+    internal ScriptedNode Wipe(ulong id, ulong newId)
     {
         _nodes[id].Host = null;
         return Join(newId);
@@ -80,7 +80,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Simulates a power failure. The first <paramref name="kept"/> pending writes survive.</summary>
     internal void Crash(ulong id, int kept = 0)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         node.Disk.Crash(kept);
         node.Host = null;
         node.IsPaused = false;
@@ -89,7 +89,7 @@ internal sealed partial class ScriptedCluster
 
     internal void Restart(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         Invariant.Check(!node.IsUp);
         node.Host = new CoreNode(node.Disk, incarnation => _options(id, incarnation), node.Clock.Read(Now))
         {
@@ -103,7 +103,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Makes <paramref name="id"/> the leader by expiring only its election timer.</summary>
     internal void Elect(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         for (int attempt = 0; attempt < 8 && node.Role != Role.Leader; attempt++)
         {
             TimeOut(id);
@@ -118,7 +118,7 @@ internal sealed partial class ScriptedCluster
     /// </summary>
     internal void TimeOut(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         Skip(T * 1.5);
         node.Core.Tick(node.Clock.Read(Now));
         Settle(node);
@@ -127,7 +127,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Starts an election immediately, as an operator would.</summary>
     internal bool Campaign(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         bool stands = node.Core.Campaign(node.Clock.Read(Now));
         Settle(node);
         return stands;
@@ -135,7 +135,7 @@ internal sealed partial class ScriptedCluster
 
     internal Proposal Propose(ulong id, ulong payload, int bytes = 100)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         Proposal proposal = node.Host!.Propose([payload], bytes, node.Clock.Read(Now));
         Settle(node);
         return proposal;
@@ -144,7 +144,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Proposes a membership change based on the current configuration of <paramref name="id"/>.</summary>
     internal MembershipProposal Change(ulong id, MembershipChange change)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         MembershipProposal proposal = node.Core.ProposeMembership(
             change,
             node.Core.MembershipIndex,
@@ -156,7 +156,7 @@ internal sealed partial class ScriptedCluster
 
     internal TransferRefusal Transfer(ulong from, ulong to)
     {
-        LabNode node = _nodes[from];
+        ScriptedNode node = _nodes[from];
         TransferRefusal refusal = node.Core.TransferLeadership(new NodeId(to), T, node.Clock.Read(Now));
         Settle(node);
         return refusal;
@@ -165,7 +165,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Starts a read. <see cref="ResultOf"/> returns its result.</summary>
     internal ReadId Read(ulong id, ReadLevel level = ReadLevel.Linearizable, TimeSpan? timeout = null)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         var read = new ReadId(++_lastRead);
         node.Core.Read(read, level, timeout ?? T * 4, node.Clock.Read(Now));
         Settle(node);
@@ -180,7 +180,7 @@ internal sealed partial class ScriptedCluster
     /// </summary>
     internal bool Snapshot(ulong id, ulong trailing = 0)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         bool taken = node.Host!.TakeSnapshot(trailing, node.Clock.Read(Now));
         Settle(node);
         return taken;
@@ -190,7 +190,7 @@ internal sealed partial class ScriptedCluster
 
     internal void Resume(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         (node.IsDiskStalled, node.IsPaused) = (false, false);
         Settle(node);
     }
@@ -198,7 +198,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Completes only the pending disk write at <paramref name="position"/>.</summary>
     internal void CompleteWrite(ulong id, int position)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         node.Host!.CompleteWrite(position, node.Clock.Read(Now));
         Settle(node);
     }
@@ -206,7 +206,7 @@ internal sealed partial class ScriptedCluster
     /// <summary>Reports a permanent log write failure to the core.</summary>
     internal void FailDisk(ulong id)
     {
-        LabNode node = _nodes[id];
+        ScriptedNode node = _nodes[id];
         node.Core.StorageFailed(node.Clock.Read(Now));
         node.IsDiskStalled = true;
         Settle(node);
@@ -222,7 +222,7 @@ internal sealed partial class ScriptedCluster
     internal void Pause(ulong id) => _nodes[id].IsPaused = true;
 
     /// <summary>Processes a core's outputs until it is idle, checking invariants after each step.</summary>
-    internal void Settle(LabNode node)
+    internal void Settle(ScriptedNode node)
     {
         CoreNode host = node.Host!;
         Instant now = node.Clock.Read(Now);
@@ -247,15 +247,15 @@ internal sealed partial class ScriptedCluster
         CheckStored(node);
     }
 
-    private LabNode AddNode(ulong id, CoreDisk disk)
+    private ScriptedNode AddNode(ulong id, CoreDisk disk)
     {
-        var node = new LabNode(id, disk, Now);
+        var node = new ScriptedNode(id, disk, Now);
         _nodes.Add(id, node);
         Restart(id);
         return node;
     }
 
-    private bool TakeOutputs(LabNode node, Instant now)
+    private bool TakeOutputs(ScriptedNode node, Instant now)
     {
         CoreNode host = node.Host!;
         bool reports = false;

@@ -203,7 +203,7 @@ public sealed class B_LivenessFaults
         lab.CutBoth(1, 2);
         lab[2].Clock.SetRate(3000, lab.Now);
         lab.Run(ScriptedCluster.T * 20);
-        LabNode leader = lab.Leader!;
+        ScriptedNode leader = lab.Leader!;
         Term term = leader.Term;
 
         lab.Run(ScriptedCluster.T * 20);
@@ -405,7 +405,7 @@ public sealed class B_LivenessFaults
 
         lab.Run(ScriptedCluster.T * 20);
         string graph = $"links {links:x}";
-        LabNode? leader = lab.Leader;
+        ScriptedNode? leader = lab.Leader;
         Assert.True(leader is not null, graph);
         Term term = leader.Term;
         Proposal write = lab.Propose(leader.Id.Value, payload: 1);

@@ -241,7 +241,7 @@ public sealed class D_Repair
         {
             var lab = new ScriptedCluster(membership);
             lab.Elect(1);
-            foreach (LabNode node in lab.Nodes.Where(node => (storing >> (int)(node.Id.Value - 1) & 1) == 0))
+            foreach (ScriptedNode node in lab.Nodes.Where(node => (storing >> (int)(node.Id.Value - 1) & 1) == 0))
             {
                 lab.Stall(node.Id.Value);
             }
@@ -275,7 +275,7 @@ public sealed class D_Repair
     {
         var lab = new ScriptedCluster(1, 2, 3);
         lab.Elect(1);
-        LabNode amnesiac = lab.Join(4);
+        ScriptedNode amnesiac = lab.Join(4);
         lab.Crash(4);
         lab.Restart(4);
         Assert.Equal(Term.Zero, amnesiac.Term);

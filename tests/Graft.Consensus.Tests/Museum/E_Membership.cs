@@ -109,7 +109,7 @@ public sealed class E_Membership
             lab.Restart(1);
             AssertConverges(lab);
 
-            LabNode leader = lab.Leader!;
+            ScriptedNode leader = lab.Leader!;
             int configurations = CountAbove(leader, joint.Entry.Index.Previous);
             Assert.True(configurations is 0 or 2, $"{configurations} configurations after {delivered} messages");
         }
@@ -314,7 +314,7 @@ public sealed class E_Membership
         Assert.Equal(lab[1].State, lab[3].State);
     }
 
-    private static int CountAbove(LabNode node, LogIndex index)
+    private static int CountAbove(ScriptedNode node, LogIndex index)
     {
         int count = 0;
         for (LogIndex at = index.Next; at <= node.Last.Index; at = at.Next)

@@ -94,7 +94,7 @@ public sealed class F_Transfer
         lab.Run(ScriptedCluster.T * 2);
 
         Assert.Single(lab.Transfers);
-        LabNode leader = lab.Leader!;
+        ScriptedNode leader = lab.Leader!;
         Proposal proposal = lab.Propose(leader.Id.Value, payload: 3);
         Assert.True(proposal.IsAppended, $"{leader.Id} {proposal.Refusal}");
         lab.Run(ScriptedCluster.Ms(20));

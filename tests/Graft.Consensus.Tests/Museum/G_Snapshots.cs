@@ -130,7 +130,7 @@ public sealed class G_Snapshots
         var images = new Dictionary<EntryId, SnapshotImage>();
         for (int round = 0; round < 1000; round++)
         {
-            LabNode leader = lab.Leader!;
+            ScriptedNode leader = lab.Leader!;
             for (ulong i = 0; i < 10; i++)
             {
                 lab.Propose(leader.Id.Value, ((ulong)round * 10) + i + 1);
@@ -139,7 +139,7 @@ public sealed class G_Snapshots
             lab.Run(ScriptedCluster.Ms(10));
             lab.Snapshot(leader.Id.Value);
             lab.Snapshot(2);
-            foreach (LabNode holder in lab.Nodes)
+            foreach (ScriptedNode holder in lab.Nodes)
             {
                 if (holder.Disk.Snapshot is { } taken)
                 {

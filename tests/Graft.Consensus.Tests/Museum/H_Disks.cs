@@ -88,14 +88,14 @@ public sealed class H_Disks
         // slow, writes complete in any order, and nodes crash at random.
         var random = new SeededRandom(seed);
         var lab = new ScriptedCluster(1, 2, 3);
-        foreach (LabNode node in lab.Nodes)
+        foreach (ScriptedNode node in lab.Nodes)
         {
             lab.Stall(node.Id.Value);
         }
 
         for (int step = 0; step < 1500; step++)
         {
-            LabNode node = lab[(ulong)random.Next(1, 3)];
+            ScriptedNode node = lab[(ulong)random.Next(1, 3)];
             if (node.Disk.Pending.Count > 0)
             {
                 int position = random.Next(0, node.Disk.Pending.Count - 1);
@@ -120,7 +120,7 @@ public sealed class H_Disks
             lab.Run(ScriptedCluster.Ms(random.Next(0, 20)));
         }
 
-        foreach (LabNode node in lab.Nodes)
+        foreach (ScriptedNode node in lab.Nodes)
         {
             lab.Resume(node.Id.Value);
         }
@@ -131,5 +131,5 @@ public sealed class H_Disks
     }
 
     // Only pending writes can be lost. The contiguous prefix of completed writes is already durable.
-    private static int Survivors(LabNode node, SeededRandom random) => random.Next(0, node.Disk.Pending.Count);
+    private static int Survivors(ScriptedNode node, SeededRandom random) => random.Next(0, node.Disk.Pending.Count);
 }

@@ -13,7 +13,7 @@ internal static class MembershipFacts
     /// Asserts that the current configuration is the last one in the log or, if there is none, the snapshot's (thesis
     /// §4.1).
     /// </summary>
-    internal static void AssertFolded(LabNode node)
+    internal static void AssertFolded(ScriptedNode node)
     {
         RaftCore core = node.Core;
         for (LogIndex index = core.Log.Last.Index; index > core.Log.Base.Index; index = index.Previous)
@@ -49,10 +49,10 @@ internal static class MembershipFacts
                 )
             )
         );
-        LabNode leader = lab.Leader!;
+        ScriptedNode leader = lab.Leader!;
         Proposal proposal = lab.Propose(leader.Id.Value, payload: 999);
         Assert.True(proposal.IsAppended, proposal.Refusal.ToString());
-        LabNode[] members = [.. lab.Up.Where(node => leader.Membership.Find(node.Id) is { IsWitness: false })];
+        ScriptedNode[] members = [.. lab.Up.Where(node => leader.Membership.Find(node.Id) is { IsWitness: false })];
         bool isApplied = lab.RunUntil(
             () => members.All(node => node.State.Applied >= proposal.Last.Index),
             ScriptedCluster.T * 4

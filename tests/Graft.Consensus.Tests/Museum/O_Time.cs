@@ -25,7 +25,7 @@ public sealed class O_Time
 
         Assert.All(lab.Up, node => Assert.Equal(lab.Leader.State, node.State));
         lab.Isolate(lab.Leader.Id.Value);
-        LabNode cut = lab.Leader;
+        ScriptedNode cut = lab.Leader;
         lab.Run(ScriptedCluster.T * 2);
         Assert.NotEqual(Role.Leader, cut.Role);
     }
@@ -112,7 +112,7 @@ public sealed class O_Time
         lab[1].Clock.SetRate(0, lab.Now);
         lab.Pause(1);
         lab.Run(TimeSpan.FromMinutes(1));
-        LabNode other = lab.Leader!;
+        ScriptedNode other = lab.Leader!;
         Assert.NotEqual(lab[1], other);
         Proposal write = lab.Propose(other.Id.Value, payload: 2);
         lab.Run(ScriptedCluster.Ms(10));

@@ -11,7 +11,7 @@ internal sealed partial class ScriptRunner
                 Elect(command, lab);
                 return true;
             case "campaign":
-                LabNode candidate = Awake(command, lab);
+                ScriptedNode candidate = Awake(command, lab);
                 if (!lab.Campaign(candidate.Id.Value))
                 {
                     Say($"{candidate.Id} doesn't stand");
@@ -38,7 +38,7 @@ internal sealed partial class ScriptRunner
     // The election trace is hidden by default, because other scripts cover it.
     private void Elect(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         bool shows = command.TakesWord("show");
         int told = _narrator.Lines.Count;
         lab.Elect(node.Id.Value);
@@ -47,12 +47,12 @@ internal sealed partial class ScriptRunner
             _narrator.Lines.RemoveRange(told, _narrator.Lines.Count - told);
         }
 
-        Say($"{node.Id} leads {node.Term}, log {LabNarrator.Describe(node.Core.Log)}, commit {node.Commit}");
+        Say($"{node.Id} leads {node.Term}, log {ClusterTracer.Describe(node.Core.Log)}, commit {node.Commit}");
     }
 
     private void Propose(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         _ = command.NextWord();
         int count = (int)(command.Number("count") ?? 1);
         int bytes = (int)(command.Number("bytes") ?? 100);
@@ -66,13 +66,13 @@ internal sealed partial class ScriptRunner
         lab.Settle(node);
         if (!proposal.IsAppended)
         {
-            Say($"{node.Id} refuses the proposal: {LabNarrator.Words(proposal.Refusal)}");
+            Say($"{node.Id} refuses the proposal: {ClusterTracer.Words(proposal.Refusal)}");
         }
     }
 
     private void Read(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         int sent = lab.Log.Count;
         ReadId read = lab.Read(
             node.Id.Value,
@@ -99,7 +99,7 @@ internal sealed partial class ScriptRunner
 
     private void Transfer(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         TransferRefusal refusal = node.Core.TransferLeadership(
             command.Node("to"),
             command.Time("timeout") ?? ScriptedCluster.T,
@@ -109,13 +109,13 @@ internal sealed partial class ScriptRunner
         Say(
             refusal == TransferRefusal.None
                 ? $"{node.Id} hands over to {node.Core.Status(node.Clock.Read(lab.Now)).TransferTarget}"
-                : $"{node.Id} refuses the transfer: {LabNarrator.Words(refusal)}"
+                : $"{node.Id} refuses the transfer: {ClusterTracer.Words(refusal)}"
         );
     }
 
     private void Change(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         MembershipChange change = MembershipChange.None;
         change = command.Nodes("add").Aggregate(change, (all, id) => all.Add(id));
         change = command.Nodes("addlearner").Aggregate(change, (all, id) => all.AddLearner(id));
@@ -128,7 +128,7 @@ internal sealed partial class ScriptRunner
         lab.Settle(node);
         if (!proposal.IsAppended)
         {
-            Say($"{node.Id} refuses the change: {LabNarrator.Words(proposal.Refusal)}");
+            Say($"{node.Id} refuses the change: {ClusterTracer.Words(proposal.Refusal)}");
         }
     }
 
@@ -137,7 +137,7 @@ internal sealed partial class ScriptRunner
         switch (command.Verb)
         {
             case "status":
-                LabNode node = Awake(command, lab);
+                ScriptedNode node = Awake(command, lab);
                 string[] sentences = node.Core.Status(node.Clock.Read(lab.Now)).Explain().Split(". ");
                 for (int i = 0; i < sentences.Length; i++)
                 {
@@ -146,16 +146,16 @@ internal sealed partial class ScriptRunner
 
                 return true;
             case "log":
-                foreach (LabNode each in Chosen(command, lab))
+                foreach (ScriptedNode each in Chosen(command, lab))
                 {
                     string unstored =
                         each.Core.DurableIndex == each.Last.Index ? "" : $", stored {each.Core.DurableIndex}";
-                    Say($"{each.Id} log {LabNarrator.Describe(each.Core.Log)}, commit {each.Commit}{unstored}");
+                    Say($"{each.Id} log {ClusterTracer.Describe(each.Core.Log)}, commit {each.Commit}{unstored}");
                 }
 
                 return true;
             case "members":
-                foreach (LabNode each in Chosen(command, lab))
+                foreach (ScriptedNode each in Chosen(command, lab))
                 {
                     Say($"{each.Id} counts {each.Membership} since {each.Core.MembershipIndex}");
                 }
@@ -163,7 +163,9 @@ internal sealed partial class ScriptRunner
                 return true;
             case "state":
                 foreach (
-                    IGrouping<Graft.Simulation.Core.StateImage, LabNode> alike in lab.Up.GroupBy(each => each.State)
+                    IGrouping<Graft.Simulation.Core.StateImage, ScriptedNode> alike in lab.Up.GroupBy(each =>
+                        each.State
+                    )
                 )
                 {
                     Say($"{string.Join(", ", alike.Select(each => each.Id))} applied {alike.Key.Applied}");
@@ -175,6 +177,6 @@ internal sealed partial class ScriptRunner
         }
     }
 
-    private static IEnumerable<LabNode> Chosen(ScriptCommand command, ScriptedCluster lab) =>
+    private static IEnumerable<ScriptedNode> Chosen(ScriptCommand command, ScriptedCluster lab) =>
         command.TakesWord("all") ? lab.Up : [Awake(command, lab)];
 }

@@ -14,7 +14,7 @@ internal sealed partial class ScriptRunner
                 lab.Crash(Awake(command, lab).Id.Value, (int)(command.Number("keep") ?? 0));
                 return true;
             case "restart":
-                LabNode down = Known(command, lab);
+                ScriptedNode down = Known(command, lab);
                 lab.Restart(down.IsUp ? throw command.Error($"{down.Id} is up") : down.Id.Value);
                 return true;
             case "pause":
@@ -36,12 +36,12 @@ internal sealed partial class ScriptRunner
                 lab.FailDisk(Awake(command, lab).Id.Value);
                 return true;
             case "snapshot":
-                LabNode holder = Awake(command, lab);
+                ScriptedNode holder = Awake(command, lab);
                 bool isTaken = lab.Snapshot(holder.Id.Value, command.Number("trailing") ?? 0);
                 Say(
                     isTaken
                         ? $"{holder.Id} has the snapshot {holder.Disk.Snapshot!.Snapshot.Last}, log "
-                            + $"{LabNarrator.Describe(holder.Core.Log)}"
+                            + $"{ClusterTracer.Describe(holder.Core.Log)}"
                         : $"{holder.Id} has nothing new to take a snapshot of"
                 );
                 return true;
@@ -64,7 +64,7 @@ internal sealed partial class ScriptRunner
 
     private void Persist(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         string how = command.NextWord() ?? "all";
         int pending = node.Disk.Pending.Count;
         int position = how == "skip" ? (int)command.ToNumber(command.Word("How many to skip"), "writes") : 0;
@@ -88,7 +88,7 @@ internal sealed partial class ScriptRunner
 
     private void Fetch(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Awake(command, lab);
+        ScriptedNode node = Awake(command, lab);
         if (node.Host!.Wanted is not { } wanted)
         {
             throw command.Error($"{node.Id} waits for no snapshot");

@@ -25,7 +25,7 @@ namespace Graft.Consensus.Tests.Scenarios;
 /// </remarks>
 internal sealed partial class ScriptRunner(string file)
 {
-    private readonly LabNarrator _narrator = new();
+    private readonly ClusterTracer _narrator = new();
     private ScriptedCluster? _lab;
     private ulong _lastPayload;
 
@@ -107,7 +107,7 @@ internal sealed partial class ScriptRunner(string file)
                 MessageBytesMax = bytes,
                 UncommittedEntriesMax = 1024,
             }) { HoldSnapshots = fetch == "hand" };
-        foreach (LabNode node in _lab.Nodes)
+        foreach (ScriptedNode node in _lab.Nodes)
         {
             _narrator.Started(node);
         }
@@ -116,13 +116,13 @@ internal sealed partial class ScriptRunner(string file)
         _lab.Narrator = _narrator;
     }
 
-    private static LabNode Awake(ScriptCommand command, ScriptedCluster lab)
+    private static ScriptedNode Awake(ScriptCommand command, ScriptedCluster lab)
     {
-        LabNode node = Known(command, lab);
+        ScriptedNode node = Known(command, lab);
         return node.IsUp ? node : throw command.Error($"{node.Id} is down");
     }
 
-    private static LabNode Known(ScriptCommand command, ScriptedCluster lab)
+    private static ScriptedNode Known(ScriptCommand command, ScriptedCluster lab)
     {
         NodeId id = command.Node();
         return lab.Knows(id.Value) ? lab[id.Value] : throw command.Error($"There is no {id}");

@@ -45,7 +45,7 @@ public sealed class RestTests
     public void A_lease_does_not_survive_quiescing()
     {
         ScriptedCluster lab = Resting();
-        foreach (LabNode node in lab.Up)
+        foreach (ScriptedNode node in lab.Up)
         {
             Vouch(lab, node.Id.Value);
         }
@@ -199,7 +199,7 @@ public sealed class RestTests
 
     private static void Vouch(ScriptedCluster lab, ulong id)
     {
-        foreach (LabNode peer in lab.Up)
+        foreach (ScriptedNode peer in lab.Up)
         {
             lab[id].Core.Vouch(peer.Id, Now(lab, id), Now(lab, id));
         }

@@ -207,7 +207,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
     [Fact]
     public async Task A_request_gets_503_with_Retry_After_if_the_application_stays_down()
     {
-        var clock = new DoorClock();
+        var clock = new ManualTimeoutClock();
         string door = await OpenAsync(static _ => Task.CompletedTask, clock);
         _place.SetUp(isUp: false);
 

@@ -1,5 +1,5 @@
 using Graft.Simulation.Disks;
-using static Graft.Storage.Tests.SimulatedDisks.DiskLab;
+using static Graft.Storage.Tests.SimulatedDisks.TestDisks;
 
 namespace Graft.Storage.Tests.SimulatedDisks;
 

@@ -1,6 +1,6 @@
 using Graft.Consensus;
 using Graft.Simulation.Disks;
-using static Graft.Storage.Tests.SimulatedDisks.DiskLab;
+using static Graft.Storage.Tests.SimulatedDisks.TestDisks;
 
 namespace Graft.Storage.Tests.SimulatedDisks;
 

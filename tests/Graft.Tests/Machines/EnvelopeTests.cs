@@ -12,7 +12,7 @@ public sealed class EnvelopeTests
     public void A_one_shot_program_gets_only_unwrapped_commands() => WorldContext.Run(1, async world =>
         {
             var host = new TestProgramHost { Run = _ => TestProgramHost.End(0, "ok") };
-            var harness = new ApplierHarness(world, new OnceMachine(host, new ExternalOptions { Envelope = Colon }));
+            var harness = new ApplierHarness(world, new OneShotMachine(host, new ExternalOptions { Envelope = Colon }));
 
             await harness.ApplyAsync([EntryLog.Command(1, ":one"), EntryLog.Command(2, "two")], 2, () => 2);
 

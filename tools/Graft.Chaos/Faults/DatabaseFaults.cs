@@ -12,7 +12,7 @@ namespace Graft.Chaos;
 internal sealed class DatabaseFaults(
     IReadOnlyList<Machine> machines,
     IReadOnlyList<string> nodes,
-    GuestMember guest,
+    TransientMember guest,
     RestoredBackups backups,
     Timeline timeline,
     Findings findings

@@ -69,7 +69,7 @@ internal sealed class DatabaseRun : LayerRun
         _faults = new DatabaseFaults(
             Machines,
             Nodes,
-            new GuestMember(guest, commands, Findings),
+            new TransientMember(guest, commands, Findings),
             new RestoredBackups(vault, commands, _history, Findings),
             Timeline,
             Findings

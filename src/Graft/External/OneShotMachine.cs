@@ -9,7 +9,7 @@ namespace Graft;
 /// A state machine backed by a program that is run once per command or query (docs/reference/external-machines.md).
 /// </summary>
 #pragma warning disable CA1001 // No timer or wait handle to dispose, and Abandon may come after shutdown.
-internal sealed class OnceMachine(IProgramHost host, ExternalOptions options)
+internal sealed class OneShotMachine(IProgramHost host, ExternalOptions options)
     : IStateMachine,
         IMachineStart,
         IMachineStop

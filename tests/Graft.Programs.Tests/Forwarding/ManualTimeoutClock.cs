@@ -1,7 +1,7 @@
 namespace Graft.Programs.Tests;
 
 /// <summary>A clock that lets a test trigger a caller's timeout.</summary>
-internal sealed class DoorClock : TimeProvider
+internal sealed class ManualTimeoutClock : TimeProvider
 {
     private readonly TaskCompletionSource<ITimer> _waiting = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

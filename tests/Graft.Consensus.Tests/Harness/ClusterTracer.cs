@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Graft.Consensus.Tests;
 
 /// <summary>Traces a lab, one line per event. The trace is the output of the golden scripts.</summary>
-internal sealed partial class LabNarrator
+internal sealed partial class ClusterTracer
 {
     private readonly SortedDictionary<NodeId, Standing> _seen = [];
 
@@ -26,7 +26,7 @@ internal sealed partial class LabNarrator
 
     internal void Say(string line) => Lines.Add(line);
 
-    internal void Started(LabNode node)
+    internal void Started(ScriptedNode node)
     {
         RaftCore core = node.Core;
         _seen[node.Id] = Standing.Of(core);
@@ -50,7 +50,7 @@ internal sealed partial class LabNarrator
         }
     }
 
-    internal void Turned(LabNode node, Ready ready)
+    internal void Turned(ScriptedNode node, Ready ready)
     {
         NodeId id = node.Id;
         if (ready.SnapshotToAbandon is { } abandoned)

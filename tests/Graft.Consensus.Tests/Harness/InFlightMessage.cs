@@ -3,7 +3,7 @@ using Graft.Simulation.Core;
 namespace Graft.Consensus.Tests;
 
 /// <summary>A message in flight.</summary>
-internal sealed class LabFlight(Envelope envelope, Instant due, bool isHeld)
+internal sealed class InFlightMessage(Envelope envelope, Instant due, bool isHeld)
 {
     internal Envelope Envelope => envelope;
 

@@ -6,7 +6,7 @@ namespace Graft.Network;
 /// </summary>
 /// <param name="callsMax">The limit on in-flight requests of all clients.</param>
 /// <param name="bytesMax">The limit on in-flight request bytes of all clients.</param>
-internal sealed class CallShares(int callsMax, long bytesMax)
+internal sealed class SharedCallLimits(int callsMax, long bytesMax)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (ByteBudget Budget, int Connections)> _shares = new(StringComparer.Ordinal);

@@ -4,7 +4,7 @@ namespace Graft.Programs;
 /// Renames database files that must not be overwritten, and tracks them until the operator deletes them.
 /// </summary>
 /// <param name="home">The node's data directory.</param>
-internal sealed class AsideFiles(string home)
+internal sealed class SetAsideFiles(string home)
 {
     /// <summary>The suffix of a file that this node never replicated.</summary>
     internal const string BeforeGraft = ".before-graft";

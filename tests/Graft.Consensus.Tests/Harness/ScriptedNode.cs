@@ -3,9 +3,9 @@ using Graft.Simulation.Core;
 namespace Graft.Consensus.Tests;
 
 /// <summary>A lab node: a disk that survives crashes, a clock and, while the node is up, a hosted core.</summary>
-internal sealed class LabNode
+internal sealed class ScriptedNode
 {
-    internal LabNode(ulong id, CoreDisk disk, Instant now)
+    internal ScriptedNode(ulong id, CoreDisk disk, Instant now)
     {
         Clock.Set(now, now);
         Id = new NodeId(id);
@@ -16,7 +16,7 @@ internal sealed class LabNode
 
     internal CoreDisk Disk { get; }
 
-    internal LabClock Clock { get; } = new();
+    internal ScriptedClock Clock { get; } = new();
 
     /// <summary>Null while the node is down.</summary>
     internal CoreNode? Host { get; set; }

@@ -11,13 +11,13 @@ namespace Graft.Supervisor;
 /// file. So nothing in this process may open the database's files and close them again while the application runs. The
 /// one exception is <see cref="DatabaseFiles.Reopen"/>, which is protected by a separate lock.
 /// </remarks>
-internal sealed unsafe partial class SqliteKeeper : IDisposable
+internal sealed unsafe partial class WalModeConnection : IDisposable
 {
     private const int Row = 100;
     private readonly string _path;
     private nint _connection;
 
-    internal SqliteKeeper(string path)
+    internal WalModeConnection(string path)
     {
         const int ReadWriteCreate = 6;
         _path = path;

@@ -4,7 +4,7 @@ namespace Graft.Data;
 /// Runs asynchronous work outside the caller's synchronization context. The client's awaits resume on the context where
 /// they started, which would deadlock if that context's thread were blocked waiting for them.
 /// </summary>
-internal static class Detached
+internal static class SyncOverAsync
 {
     /// <summary>
     /// The type of the simulation's synchronization context, which work must never leave. Null outside tests.

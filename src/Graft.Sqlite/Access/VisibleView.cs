@@ -10,7 +10,7 @@ namespace Graft.Sqlite;
 /// </param>
 /// <param name="Select">The offset in the SQL of the query's first token, usually SELECT.</param>
 /// <param name="Words">The words of the SQL.</param>
-internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords Words)
+internal sealed record VisibleView(string Name, byte[] Sql, int Select, SqlWords Words)
 {
     /// <summary>The index of the token that holds the view's name.</summary>
     internal const int NameAt = 2;
@@ -19,7 +19,7 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
     internal string Folded { get; } = NameText.Fold(Name);
 
     /// <summary>Finds all such views in a schema. Most schemas have none.</summary>
-    internal static IReadOnlyList<ShownView> FindAll(IReadOnlyList<SchemaObject> objects)
+    internal static IReadOnlyList<VisibleView> FindAll(IReadOnlyList<SchemaObject> objects)
     {
         if (
             !objects.Any(static schemaObject =>
@@ -30,11 +30,14 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
             return [];
         }
 
-        List<ShownView> others =
+        List<VisibleView> others =
         [
-            .. objects.Where(static schemaObject => schemaObject.Type[0] == (byte)'v').Select(Read).OfType<ShownView>(),
+            .. objects
+                .Where(static schemaObject => schemaObject.Type[0] == (byte)'v')
+                .Select(Read)
+                .OfType<VisibleView>(),
         ];
-        var found = new List<ShownView>();
+        var found = new List<VisibleView>();
         Take(static view => VisibleSchema.IsNamedIn(view.Sql));
         for (int i = 0; i < found.Count; i++)
         {
@@ -44,14 +47,14 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
 
         return found;
 
-        void Take(Predicate<ShownView> isFound)
+        void Take(Predicate<VisibleView> isFound)
         {
             found.AddRange(others.FindAll(isFound));
             others.RemoveAll(isFound);
         }
     }
 
-    private static ShownView? Read(SchemaObject view)
+    private static VisibleView? Read(SchemaObject view)
     {
         var tokens = new SqlTokens();
         tokens.Read(view.Sql);
@@ -59,7 +62,12 @@ internal sealed record ShownView(string Name, byte[] Sql, int Select, SqlWords W
         at = tokens.Is(view.Sql, at, "("u8) ? tokens[at].Partner + 1 : at;
         return
             tokens.Is(view.Sql, at, "AS"u8) && at + 1 < tokens.Count && !VisibleSchema.CallsTableMain(view.Sql, tokens)
-            ? new ShownView(Encoding.UTF8.GetString(view.Name), view.Sql, tokens[at + 1].Start, new SqlWords(view.Sql))
+            ? new VisibleView(
+                Encoding.UTF8.GetString(view.Name),
+                view.Sql,
+                tokens[at + 1].Start,
+                new SqlWords(view.Sql)
+            )
             : null;
     }
 }

@@ -6,7 +6,7 @@ namespace Graft.Chaos;
 /// <param name="machine">The extra machine.</param>
 /// <param name="commands">Runs commands against the cluster.</param>
 /// <param name="findings">Collects violations.</param>
-internal sealed class GuestMember(Machine machine, ClusterCommands commands, Findings findings)
+internal sealed class TransientMember(Machine machine, ClusterCommands commands, Findings findings)
 {
     private static readonly TimeSpan LongestStay = TimeSpan.FromSeconds(40);
 

@@ -5,7 +5,7 @@ namespace Graft.Consensus.Tests;
 /// <param name="copies">The number of copies delivered: zero to drop, two or more to duplicate.</param>
 /// <param name="holds">Whether messages are held until released.</param>
 /// <param name="times">How many messages the rule applies to.</param>
-internal sealed class LabRule(Func<Message, bool> matches, int copies, bool holds, int times)
+internal sealed class NetworkFaultRule(Func<Message, bool> matches, int copies, bool holds, int times)
 {
     private int _left = times;
 

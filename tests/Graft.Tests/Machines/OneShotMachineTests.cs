@@ -5,7 +5,7 @@ using Graft.Tests.Support;
 
 namespace Graft.Tests.Machines;
 
-public sealed class OnceMachineTests
+public sealed class OneShotMachineTests
 {
     [Fact]
     public void The_argument_is_that_of_the_contract_and_init_comes_first() =>
@@ -100,7 +100,7 @@ public sealed class OnceMachineTests
         Play(
             async (harness, host) =>
             {
-                string limit = new('x', OnceMachine.DataBytesMax - 2);
+                string limit = new('x', OneShotMachine.DataBytesMax - 2);
                 byte[] payload = new byte[EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 2)];
                 new EntryEnvelope(WriteForm.Command, 0, 0, 0, 0, 0, 0).Write([0xFF, 0xFE], payload);
 
@@ -146,7 +146,7 @@ public sealed class OnceMachineTests
 
                 return TestProgramHost.End(0, string.Join(',', state));
             };
-            cluster.Nodes[0].Machines = () => new OnceMachine(host, new ExternalOptions { Id = "me" });
+            cluster.Nodes[0].Machines = () => new OneShotMachine(host, new ExternalOptions { Id = "me" });
             await cluster.StartAllAsync();
             await cluster.Leader.Actor.WriteAsync(
                 WriteForm.Command,
@@ -188,6 +188,6 @@ public sealed class OnceMachineTests
     private static void Play(Func<ApplierHarness, TestProgramHost, Task> story) => WorldContext.Run(1, world =>
         {
             var host = new TestProgramHost();
-            return story(new ApplierHarness(world, new OnceMachine(host, new ExternalOptions())), host);
+            return story(new ApplierHarness(world, new OneShotMachine(host, new ExternalOptions())), host);
         });
 }

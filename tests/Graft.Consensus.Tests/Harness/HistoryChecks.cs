@@ -3,7 +3,7 @@ using Graft.Simulation.Core;
 namespace Graft.Consensus.Tests;
 
 /// <summary>Invariants of the whole history, checked in every test.</summary>
-internal sealed class LabChecks
+internal sealed class HistoryChecks
 {
     private readonly ClusterInvariants _cluster = new();
     private readonly SortedDictionary<NodeId, StepInvariants> _steps = [];
@@ -11,7 +11,7 @@ internal sealed class LabChecks
     private readonly SortedDictionary<ulong, LogEntry> _applied = [];
 
     /// <summary>Called when a node starts. Its term must not be lower than any term it sent before.</summary>
-    internal void Started(LabNode node)
+    internal void Started(ScriptedNode node)
     {
         Term spoken = _spoken.GetValueOrDefault(node.Id);
         Assert.True(node.Term >= spoken, $"{node.Id} starts in {node.Term} and has spoken in {spoken}.");
@@ -36,7 +36,7 @@ internal sealed class LabChecks
     /// <summary>
     /// DURABLE, VOTE1: everything that this message promises must survive an immediate crash of its sender.
     /// </summary>
-    internal void Sent(LabNode node, in Message message)
+    internal void Sent(ScriptedNode node, in Message message)
     {
         PromiseCheck.Check(message, node.Core, node.Disk);
         _cluster.CheckSent(message);
@@ -47,7 +47,7 @@ internal sealed class LabChecks
     }
 
     /// <summary>Checks the invariants of the core, of its last step and of the cluster after each input.</summary>
-    internal void Check(LabNode node)
+    internal void Check(ScriptedNode node)
     {
         node.Core.CheckInvariants();
         _steps[node.Id].Check(node.Core);

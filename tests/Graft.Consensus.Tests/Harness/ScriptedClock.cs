@@ -3,7 +3,7 @@ namespace Graft.Consensus.Tests;
 /// <summary>
 /// A node's clock. It follows the lab's time, but can be set, run at a different rate, or be stopped.
 /// </summary>
-internal sealed class LabClock
+internal sealed class ScriptedClock
 {
     private Instant _worldAt;
     private Instant _localAt;

@@ -4,7 +4,7 @@ using Graft.Simulation.Disks;
 namespace Graft.Storage.Tests.SimulatedDisks;
 
 /// <summary>Creates simulated disks in the tests' initial states.</summary>
-internal static class DiskLab
+internal static class TestDisks
 {
     internal static SimulatedDisk Disk(ulong seed = 1, SimulatedDiskOptions? options = null) =>
         new(new SeededRandom(seed), options);

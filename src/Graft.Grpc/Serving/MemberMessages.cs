@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Grpc;
 
 /// <summary>Converts members to protobuf messages.</summary>
-internal static class MemberForm
+internal static class MemberMessages
 {
     internal static V1.Member Of(in Member member, string address) =>
         new()

@@ -1,7 +1,7 @@
 namespace Graft.Network;
 
 /// <summary>The deferred work of one thread; see <see cref="InlineWork"/>.</summary>
-internal sealed class GatheredWork
+internal sealed class DeferredWork
 {
     // The maximum number of short items to run inline. Further items go to other threads, which can use idle cores.
     private const int DoneHereMax = 64;

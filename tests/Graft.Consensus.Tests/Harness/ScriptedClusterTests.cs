@@ -1,6 +1,6 @@
 namespace Graft.Consensus.Tests;
 
-public sealed class LabTests
+public sealed class ScriptedClusterTests
 {
     [Fact]
     public void A_proposal_to_the_elected_leader_is_applied_on_every_node()
