@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Graft.Client;
 
 namespace Graft.Data;
 

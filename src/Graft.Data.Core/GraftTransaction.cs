@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Graft.Client;
 
 namespace Graft.Data;
 

@@ -10,6 +10,10 @@ namespace Graft.Tests;
 /// <summary>
 /// A single-threaded simulated cluster without sockets. Messages arrive after one millisecond unless the link is cut.
 /// </summary>
+/// <remarks>
+/// Connects group actors directly, so that a test can intercept individual Raft messages. To test complete nodes,
+/// including the wire protocol, use <see cref="NodeWorld"/>.
+/// </remarks>
 internal sealed class TestCluster
 {
     internal static readonly GroupId Group = new(1);

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Archive;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Graft.Client;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

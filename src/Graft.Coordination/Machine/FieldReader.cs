@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Network;
 
 namespace Graft.Coordination;
 
@@ -26,28 +27,20 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
             ? (long)number
             : throw new InvalidDataException("Invalid number: the value exceeds 63 bits.");
 
-    /// <summary>
-    /// Reads a varint: seven bits per byte, least significant first, with the high bit as the continuation flag.
-    /// </summary>
+    /// <summary>Reads a <see cref="Varint"/>, which may be padded.</summary>
     internal ulong Unsigned()
     {
-        ulong number = 0;
-        for (int shift = 0; shift < 64; shift += 7)
+        VarintForm form = Varint.Read(_left, out ulong number, out int length);
+        Take(length);
+        if (form == VarintForm.Truncated)
         {
-            byte next = Byte();
-            if (shift == 63 && next > 1)
-            {
-                break;
-            }
-
-            number |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80)
-            {
-                return number;
-            }
+            // Throws, because no bytes remain.
+            Take(1);
         }
 
-        throw new InvalidDataException("Invalid number: the value exceeds 64 bits.");
+        return form is VarintForm.Canonical or VarintForm.Padded
+            ? number
+            : throw new InvalidDataException("Invalid number: the value exceeds 64 bits.");
     }
 
     internal DateTimeOffset Time() =>

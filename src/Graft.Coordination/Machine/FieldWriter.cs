@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Network;
 
 namespace Graft.Coordination;
 
@@ -30,16 +31,8 @@ internal sealed class FieldWriter(int capacity = 64)
 
     internal FieldWriter Number(ulong value)
     {
-        Span<byte> buffer = Reserve(10);
-        int count = 0;
-        while (value >= 0x80)
-        {
-            buffer[count++] = (byte)((value & 0x7F) | 0x80);
-            value >>= 7;
-        }
-
-        buffer[count++] = (byte)value;
-        Length += count;
+        Span<byte> buffer = Reserve(Varint.MaxBytes);
+        Length += Varint.Write(buffer, value);
         return this;
     }
 

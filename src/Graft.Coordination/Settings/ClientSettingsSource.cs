@@ -1,3 +1,5 @@
+using Graft.Client;
+
 namespace Graft.Coordination;
 
 /// <summary>

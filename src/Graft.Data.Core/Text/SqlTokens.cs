@@ -4,6 +4,11 @@ using Graft.Sqlite;
 namespace Graft.Data;
 
 /// <summary>Tokenizes SQL text as SQLite does (tokenize.c), skipping whitespace and comments.</summary>
+/// <remarks>
+/// <c>SqlTokenReader</c> can't replace this type, because it reads UTF-8. The provider splits and slices the caller's
+/// string by UTF-16 offsets, so it would have to encode each command text and map every offset back. The scanning of
+/// strings, comments and words is shared with <see cref="SqlLexer"/>.
+/// </remarks>
 /// <param name="sql">The SQL text.</param>
 internal ref struct SqlTokens(ReadOnlySpan<char> sql)
 {

@@ -47,33 +47,17 @@ internal ref struct WireReader
         return bytes.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 
-    /// <summary>
-    /// Reads an unsigned LEB128 varint: seven bits per byte, least significant first, with the high bit set on all but
-    /// the last. Only the shortest encoding is accepted.
-    /// </summary>
+    /// <summary>Reads a <see cref="Varint"/>. Only the shortest encoding is accepted.</summary>
     internal ulong ReadVarint()
     {
-        ulong value = 0;
-        for (int shift = 0; shift < 64; shift += 7)
+        if (HasFailed)
         {
-            byte part = ReadByte();
-            bool isLast = part < 0x80;
-
-            // The tenth byte may hold only one bit, and a trailing zero byte would be an overlong encoding.
-            if ((shift == 63 && part > 1) || (isLast && part == 0 && shift > 0))
-            {
-                break;
-            }
-
-            value |= (ulong)(part & 0x7F) << shift;
-            if (isLast)
-            {
-                return HasFailed ? 0 : value;
-            }
+            return 0;
         }
 
-        Fail();
-        return 0;
+        HasFailed = Varint.Read(_source[Position..], out ulong value, out int length) != VarintForm.Canonical;
+        Position += length;
+        return HasFailed ? 0 : value;
     }
 
     internal ReadOnlySpan<byte> ReadBytes(int count)

@@ -5,7 +5,7 @@ namespace Graft.Network;
 /// <summary>Writes consecutive fields into a span, which must be large enough.</summary>
 internal ref struct WireWriter
 {
-    internal const int VarintBytesMax = 10;
+    internal const int VarintBytesMax = Varint.MaxBytes;
 
     private readonly Span<byte> _destination;
 
@@ -33,16 +33,7 @@ internal ref struct WireWriter
         Position += 8;
     }
 
-    internal void WriteVarint(ulong value)
-    {
-        while (value >= 0x80)
-        {
-            Write((byte)((value & 0x7F) | 0x80));
-            value >>= 7;
-        }
-
-        Write((byte)value);
-    }
+    internal void WriteVarint(ulong value) => Position += Varint.Write(_destination[Position..], value);
 
     internal void Write(scoped ReadOnlySpan<byte> bytes)
     {

@@ -18,9 +18,6 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     // SQLITE_TOOBIG, also used for a response that exceeds the size limit.
     private const int TooBig = 18;
 
-    // Responses up to this size need no reservation from the memory budget.
-    private const int SmallResponseBytes = 32 << 10;
-
     // The response size limit of a request that doesn't raise the limit with max_bytes.
     private const int DefaultResponseBytes = 16 << 20;
 
@@ -289,14 +286,20 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             // wait for the quorum with an empty query, holding no memory, and then reserve memory before running the
             // real query.
             var emptyQuery = new SqlQuery([new SqlStatement("SELECT 0 WHERE 0")]);
-            await database.QueryAsync(emptyQuery, () => SmallResponseBytes, consistency, timeout, cancellation);
+            await database.QueryAsync(
+                emptyQuery,
+                () => ResponseSizes.MaxUnreservedResultBytes,
+                consistency,
+                timeout,
+                cancellation
+            );
             await exchange.ReserveResponseAsync(maxBytes);
             return await database.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
         }
 
         bool isReserved = false;
         SqlRead read = await database.QueryAsync(query, ReserveMemory, consistency, timeout, cancellation);
-        if (isReserved || maxBytes <= SmallResponseBytes || read.Answer.Refusal?.Code != TooBig)
+        if (isReserved || maxBytes <= ResponseSizes.MaxUnreservedResultBytes || read.Answer.Refusal?.Code != TooBig)
         {
             return read;
         }
@@ -308,7 +311,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         int ReserveMemory()
         {
             isReserved = exchange.TryReserveResponse(maxBytes);
-            return isReserved ? maxBytes : Math.Min(SmallResponseBytes, maxBytes);
+            return isReserved ? maxBytes : Math.Min(ResponseSizes.MaxUnreservedResultBytes, maxBytes);
         }
     }
 

@@ -19,9 +19,6 @@ internal sealed class HranaResources(
     // Clients store a few hundred SQL texts of a few kilobytes each.
     private const long TextsBytesMax = 64 << 20;
 
-    // Responses up to this size aren't counted, because the connection accepts that much without blocking.
-    private const int SmallResponseBytes = 64 * 1024;
-
     /// <summary>The error message for a WebSocket rejected because of the limit.</summary>
     internal const string TooManySockets = "too many WebSocket connections are open; retry later";
 
@@ -97,7 +94,7 @@ internal sealed class HranaResources(
     /// </summary>
     internal async ValueTask SendAsync(long bytes, string share, Func<ValueTask> send, CancellationToken cancellation)
     {
-        long counted = bytes > SmallResponseBytes ? Math.Min(bytes, responses.PerOwnerMax) : 0;
+        long counted = bytes > ResponseSizes.MaxUnreservedSendBytes ? Math.Min(bytes, responses.PerOwnerMax) : 0;
         if (counted > 0)
         {
             await responses.ReserveAsync(share, counted, cancellation);

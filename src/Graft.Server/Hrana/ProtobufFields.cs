@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
+using Graft.Network;
 
 namespace Graft.Server;
 
@@ -8,7 +9,7 @@ namespace Graft.Server;
 /// <param name="message">The message, without its length prefix.</param>
 internal struct ProtobufFields(ReadOnlyMemory<byte> message)
 {
-    private const int Varint = 0;
+    private const int VarintType = 0;
     private const int Fixed64 = 1;
     private const int Delimited = 2;
     private const int Fixed32 = 5;
@@ -35,7 +36,7 @@ internal struct ProtobufFields(ReadOnlyMemory<byte> message)
         (Field, _type) = ((int)Math.Min(key >> 3, int.MaxValue), (int)(key & 7));
         switch (_type)
         {
-            case Varint:
+            case VarintType:
                 _number = ReadVarint();
                 break;
             case Fixed64:
@@ -54,7 +55,7 @@ internal struct ProtobufFields(ReadOnlyMemory<byte> message)
         return true;
     }
 
-    internal readonly ulong UInt64() => _type == Varint ? _number : throw Malformed("expected a varint field");
+    internal readonly ulong UInt64() => _type == VarintType ? _number : throw Malformed("expected a varint field");
 
     // A negative int32 is sign-extended to 64 bits on the wire.
     internal readonly int Int32() => unchecked((int)UInt64());
@@ -81,24 +82,11 @@ internal struct ProtobufFields(ReadOnlyMemory<byte> message)
 
     private ulong ReadVarint()
     {
-        ulong value = 0;
-        ReadOnlySpan<byte> bytes = message.Span;
-        for (int shift = 0; shift < 70; shift += 7)
-        {
-            if (_at == bytes.Length)
-            {
-                break;
-            }
-
-            byte next = bytes[_at++];
-            value |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80)
-            {
-                return value;
-            }
-        }
-
-        throw Malformed("a varint is truncated or too long");
+        VarintForm form = Varint.Read(message.Span[_at..], out ulong value, out int length);
+        _at += length;
+        return form is VarintForm.Truncated or VarintForm.TooLong
+            ? throw Malformed("a varint is truncated or too long")
+            : value;
     }
 
     private ReadOnlyMemory<byte> Take(ulong count)

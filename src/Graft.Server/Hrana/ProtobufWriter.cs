@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Numerics;
+using Graft.Network;
 
 namespace Graft.Server;
 
@@ -35,11 +35,7 @@ internal sealed class ProtobufWriter(PooledBufferWriter output)
     internal void End()
     {
         (Memory<byte> length, long start) = _open.Pop();
-        long bytes = output.WrittenCount - start;
-        for (int i = 0; i < LengthBytes; i++)
-        {
-            length.Span[i] = (byte)(((bytes >> (7 * i)) & 0x7F) | (i < LengthBytes - 1 ? 0x80 : 0L));
-        }
+        Varint.Fill(length.Span, (ulong)(output.WrittenCount - start));
     }
 
     /// <summary>
@@ -53,7 +49,7 @@ internal sealed class ProtobufWriter(PooledBufferWriter output)
     }
 
     /// <summary>Returns the encoded size of a varint.</summary>
-    internal static int SizeOf(ulong value) => (BitOperations.Log2(value | 1) / 7) + 1;
+    internal static int SizeOf(ulong value) => Varint.SizeOf(value);
 
     /// <summary>Returns the encoded size of a <c>sint64</c>.</summary>
     internal static int SizeOfSigned(long value) => SizeOf(ZigZag(value));
@@ -97,16 +93,5 @@ internal sealed class ProtobufWriter(PooledBufferWriter output)
 
     private void WriteKey(int field, int type) => WriteVarint(((ulong)field << 3) | (uint)type);
 
-    private void WriteVarint(ulong value)
-    {
-        Span<byte> target = output.GetSpan(10);
-        int count = 0;
-        for (; value >= 0x80; value >>= 7)
-        {
-            target[count++] = (byte)((value & 0x7F) | 0x80);
-        }
-
-        target[count++] = (byte)value;
-        output.Advance(count);
-    }
+    private void WriteVarint(ulong value) => output.Advance(Varint.Write(output.GetSpan(Varint.MaxBytes), value));
 }

@@ -17,9 +17,6 @@ internal sealed class RequestContext(
 {
     private const int BytesPerValue = 100;
 
-    // The connection accepts this much without blocking, whether or not the client is reading.
-    private const int SmallResponseBytes = 64 * 1024;
-
     private static readonly string[] Compressions = ["gzip", "x-gzip", "deflate", "compress", "br", "zstd"];
 
     private readonly Lock _ending = new();
@@ -360,7 +357,7 @@ internal sealed class RequestContext(
     /// <inheritdoc cref="RespondLargeAsync(Action{IBufferWriter{byte}})" path="/exception"/>
     internal async Task RespondLargeAsync(PooledBufferWriter output, string type)
     {
-        long needed = output.WrittenCount > SmallResponseBytes ? output.WrittenCount : 0;
+        long needed = output.WrittenCount > ResponseSizes.MaxUnreservedSendBytes ? output.WrittenCount : 0;
         if (needed < _responseBytes)
         {
             responses.Release(Share, _responseBytes - needed);

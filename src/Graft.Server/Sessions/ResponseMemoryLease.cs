@@ -13,9 +13,6 @@ internal sealed class ResponseMemoryLease(MemoryBudget budget, string owner, Tim
     // SQLITE_TOOBIG, also used for a result that exceeds its size limit.
     private const int TooBig = 18;
 
-    // Results up to this size need no reservation.
-    private const int ShortBytes = 32 << 10;
-
     private readonly Lock _gate = new();
     private long _held;
 
@@ -51,7 +48,7 @@ internal sealed class ResponseMemoryLease(MemoryBudget budget, string owner, Tim
         int ReserveOrLimit()
         {
             isReserved = TryReserve(ReservationFor(maxBytes));
-            return isReserved ? maxBytes : Math.Min(ShortBytes, maxBytes);
+            return isReserved ? maxBytes : Math.Min(ResponseSizes.MaxUnreservedResultBytes, maxBytes);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -54,34 +55,25 @@ internal ref struct SqlByteReader
         return value;
     }
 
-    /// <summary>
-    /// Reads a varint: seven bits per byte, least significant first, with the high bit set in all but the last. Only
-    /// the shortest encoding is accepted.
-    /// </summary>
+    /// <summary>Reads a <see cref="Varint"/>. Only the shortest encoding is accepted.</summary>
     internal long ReadNumber(string description, long min, long max)
     {
         int start = _position;
-        ulong value = 0;
-        for (int shift = 0; shift < 64; shift += 7)
+        VarintForm form = Varint.Read(_bytes[start..], out ulong value, out int length);
+        _position += length;
+        if (form == VarintForm.Canonical)
         {
-            byte part = ReadByte(description);
-            bool isLast = part < 0x80;
+            return value >= (ulong)min && value <= (ulong)max
+                ? (long)value
+                : throw new SqlFormatException(
+                    $"Expected {description} from {min} to {max} at byte {start}, found {value}."
+                );
+        }
 
-            // The tenth byte can hold only one bit, and a trailing zero byte would be a non-canonical encoding.
-            if ((shift == 63 && part > 1) || (isLast && part == 0 && shift > 0))
-            {
-                break;
-            }
-
-            value |= (ulong)(part & 0x7F) << shift;
-            if (isLast)
-            {
-                return value >= (ulong)min && value <= (ulong)max
-                    ? (long)value
-                    : throw new SqlFormatException(
-                        $"Expected {description} from {min} to {max} at byte {start}, found {value}."
-                    );
-            }
+        if (form == VarintForm.Truncated)
+        {
+            // Throws, because no bytes remain.
+            Need(1, description);
         }
 
         throw new SqlFormatException($"Expected {description} at byte {start}, found a number that no encoder writes.");

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -87,16 +88,7 @@ internal sealed class SqlByteWriter : IDisposable
         };
 
     /// <summary>Returns the number of bytes that <see cref="WriteNumber"/> writes.</summary>
-    internal static int SizeOf(long number)
-    {
-        int size = 1;
-        while ((number >>= 7) != 0)
-        {
-            size++;
-        }
-
-        return size;
-    }
+    internal static int SizeOf(long number) => Varint.SizeOf((ulong)number);
 
     internal void Write(byte value) => Take(1)[0] = value;
 
@@ -170,17 +162,7 @@ internal sealed class SqlByteWriter : IDisposable
     }
 
     /// <summary>Writes a varint into a span of exactly the encoded size.</summary>
-    internal static void Put(Span<byte> destination, long number)
-    {
-        int last = destination.Length - 1;
-        for (int i = 0; i < last; i++)
-        {
-            destination[i] = (byte)((number & 0x7F) | 0x80);
-            number >>= 7;
-        }
-
-        destination[last] = (byte)number;
-    }
+    internal static void Put(Span<byte> destination, long number) => Varint.Fill(destination, (ulong)number);
 
     private static byte[] Rent(int bytes) =>
         bytes > PooledBytesMax ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);

@@ -1,4 +1,4 @@
-namespace Graft.Data;
+namespace Graft.Client;
 
 /// <summary>
 /// Runs asynchronous work outside the caller's synchronization context. The client's awaits resume on the context where
@@ -15,14 +15,16 @@ internal static class SyncOverAsync
         (SynchronizationContext.Current is not { } context || context.GetType() == Simulated)
         && TaskScheduler.Current == TaskScheduler.Default;
 
+#pragma warning disable RS0030 // Leaving the context is the purpose of this class.
     /// <summary>Runs the work. The caller's own awaits still resume on the caller's context.</summary>
     internal static Task<T> RunAsync<T>(Func<Task<T>> work) => IsFree ? work() : Task.Run(work);
 
     /// <summary>Runs work that has no result.</summary>
     internal static Task RunAsync(Func<Task> work) => IsFree ? work() : Task.Run(work);
+#pragma warning restore RS0030
 
     /// <summary>Runs the work and blocks until it completes.</summary>
-#pragma warning disable VSTHRD002 // ADO.NET has synchronous methods, and the work never needs this thread.
+#pragma warning disable VSTHRD002 // Some framework interfaces are synchronous, and the work never needs this thread.
     internal static T Wait<T>(Func<Task<T>> work) => RunAsync(work).GetAwaiter().GetResult();
 
     /// <summary>Runs the work and blocks until it completes.</summary>
