@@ -81,6 +81,18 @@ internal static class RpcFailure
         }
     }
 
+    /// <summary>Creates the status of a failure that has no <see cref="RejectReason"/>.</summary>
+    internal static RpcException Of(StatusCode code, string reason, string text, bool isOutcomeUnknown = false)
+    {
+        var info = new ErrorInfo { Reason = reason };
+        if (isOutcomeUnknown)
+        {
+            info.Metadata.Add(Outcome, Unknown);
+        }
+
+        return Make(code, text, info);
+    }
+
     /// <summary>
     /// Reconstructs a node's exception from a gRPC status. Returns null if the status did not come from a Graft node.
     /// </summary>

@@ -9,14 +9,12 @@ namespace Graft.Grpc;
 internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApplicationLifetime lifetime)
     : V1.Group.GroupBase
 {
-    private static readonly TimeSpan SessionLifetime = TimeSpan.FromMinutes(10);
-
     public override async Task<V1.OpenSessionResponse> OpenSession(
         V1.OpenSessionRequest request,
         ServerCallContext context
     )
     {
-        TimeSpan lifetimeOfSession = request.Lifetime?.ToTimeSpan() ?? SessionLifetime;
+        TimeSpan lifetimeOfSession = request.Lifetime?.ToTimeSpan() ?? GroupMessages.DefaultSessionLifetime;
         if (lifetimeOfSession <= TimeSpan.Zero)
         {
             throw Malformed($"Session lifetime must be positive, but was {lifetimeOfSession}.");
@@ -38,11 +36,7 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
 
     public override async Task<V1.ResolveResponse> Resolve(V1.ResolveRequest request, ServerCallContext context)
     {
-        if (request.Session == 0 || request.Number == 0)
-        {
-            throw Malformed("To resolve a write, session and number must both be positive.");
-        }
-
+        GroupMessages.Validate(request);
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         var write = new WriteId(default, request.Session, request.Number);
         try
@@ -84,17 +78,7 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         GraftNode node = await nodes.NodeAsync(context.CancellationToken);
         GroupStatus status = await group.StatusAsync().WaitAsync(context.CancellationToken);
-        return new V1.GetStatusResponse
-        {
-            Node = node.Id.ToString(),
-            Cluster = node.Cluster.ToString(),
-            Leader = status.Leader?.ToString() ?? "",
-            Term = status.Term.Value,
-            Commit = status.Commit.Value,
-            Applied = status.Applied.Value,
-            Ready = status.IsReady,
-            Explanation = status.Explain(),
-        };
+        return GroupMessages.StatusOf(node, status);
     }
 
     public override async Task Watch(
@@ -125,20 +109,9 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         }
     }
 
-    // A gRPC library may transparently resend any request, so a write must have a sequence number or be declared
-    // idempotent.
     private static WriteOptions Read(V1.WriteRequest request)
     {
-        bool hasNumber = request.Session != 0 && request.Number != 0;
-        if (request.Idempotent ? request.Session != 0 || request.Number != 0 : !hasNumber)
-        {
-            throw Malformed(
-                "A write must specify session and number, so that it is applied only once even if it is resent. "
-                    + "Call OpenSession first. If the command is safe to apply twice, set idempotent instead, and "
-                    + "omit session and number."
-            );
-        }
-
+        GroupMessages.Validate(request);
         if (request.AnsweredBelow > request.Number)
         {
             throw Malformed(

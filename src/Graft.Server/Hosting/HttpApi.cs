@@ -19,7 +19,9 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly ServerOptions _options;
     private readonly RequestGate _gate;
     private readonly Route[] _routes;
-    private readonly Route[] _calls;
+
+    // Created by the first gRPC call, so that a node starts without initializing the protobuf descriptors.
+    private readonly Lazy<Route[]> _calls;
     private readonly ApiServices _services;
     private readonly HttpLogins _logins;
     private readonly ConsolePage? _console;
@@ -38,14 +40,14 @@ internal sealed class HttpApi : IAsyncDisposable
         (_options, _gate, _logins, _console) = (options, gate, logins, console.Page);
         _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, gate.Closing);
         _routes = RouteTable.Create(_services, console, parts);
-        _calls = RouteTable.CreateRpc(_services);
+        _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(_services));
     }
 
     /// <summary>All routes except the gRPC calls.</summary>
     internal IReadOnlyList<Route> Routes => _routes;
 
     /// <summary>The gRPC routes.</summary>
-    internal IReadOnlyList<Route> Calls => _calls;
+    internal IReadOnlyList<Route> Calls => _calls.Value;
 
     internal NodeHealthCollector Vitals => _services.Vitals;
 
@@ -133,7 +135,7 @@ internal sealed class HttpApi : IAsyncDisposable
         }
 
         Route? found = Array.Find(_routes, route => route.Matches(path))
-            ?? Array.Find(_calls, call => call.Matches(path));
+            ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
         RequiredPermission needs = found?.NeedsOf(context.Request.Method) ?? RequiredPermission.Login;
         if (!await AdmitAsync(exchange, needs, isStatusCall: path == RpcApi.StatusPath))
         {

@@ -1,5 +1,13 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Graft.Grpc;
+using Grpc.Health.V1;
 using Microsoft.AspNetCore.Http;
+using Duration = Google.Protobuf.WellKnownTypes.Duration;
+using ServingStatus = Grpc.Health.V1.HealthCheckResponse.Types.ServingStatus;
+using V1 = Graft.Grpc.V1;
 
 namespace Graft.Server;
 
@@ -16,219 +24,151 @@ internal sealed class RpcApi(
 {
     internal const string StatusPath = "/graft.v1.Group/GetStatus";
 
-    // Health check service names, the same as when an application hosts the service on its own web server.
-    private const string Group = "graft.v1.Group";
-    private const string Leader = "graft.leader";
-
-    private static readonly TimeSpan SessionLifetime = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan SessionLifetimeMax = TimeSpan.FromDays(365);
 
     internal Route[] Routes =>
         [
-            RouteOf("/graft.v1.Group/OpenSession", RequiredPermission.Writing, OpenSessionAsync),
-            RouteOf("/graft.v1.Group/Write", RequiredPermission.Writing, WriteAsync),
-            RouteOf("/graft.v1.Group/Resolve", RequiredPermission.Writing, ResolveAsync),
-            RouteOf("/graft.v1.Group/Read", RequiredPermission.Reading, ReadAsync),
-            RouteOf(StatusPath, RequiredPermission.Login, GetStatusAsync),
-            RouteOf("/grpc.health.v1.Health/Check", RequiredPermission.Nothing, CheckAsync),
+            RouteOf(Group, "OpenSession", RequiredPermission.Writing, V1.OpenSessionRequest.Parser, OpenSessionAsync),
+            RouteOf(Group, "Write", RequiredPermission.Writing, V1.WriteRequest.Parser, WriteAsync),
+            RouteOf(Group, "Resolve", RequiredPermission.Writing, V1.ResolveRequest.Parser, ResolveAsync),
+            RouteOf(Group, "Read", RequiredPermission.Reading, V1.ReadRequest.Parser, ReadAsync),
+            RouteOf(Group, "GetStatus", RequiredPermission.Login, V1.GetStatusRequest.Parser, GetStatusAsync),
+            RouteOf(Health.Descriptor, "Check", RequiredPermission.Nothing, HealthCheckRequest.Parser, CheckAsync),
         ];
 
-    private static Route RouteOf(
-        string path,
+    private static ServiceDescriptor Group => V1.Group.Descriptor;
+
+    /// <summary>Returns whether a path may be that of a gRPC method, without initializing any generated code.</summary>
+    internal static bool IsAt(string path) =>
+        path.StartsWith("/graft.v1.", StringComparison.Ordinal) || path.StartsWith("/grpc.", StringComparison.Ordinal);
+
+    private static Route RouteOf<TRequest>(
+        ServiceDescriptor service,
+        string method,
         RequiredPermission needs,
-        Func<RequestContext, ProtobufFields, ProtobufWriter, Task> handler
-    ) =>
-        new(path, needs)
+        MessageParser<TRequest> parser,
+        Func<RequestContext, TRequest, Task<IMessage>> handler
+    )
+        where TRequest : IMessage<TRequest>
+    {
+        // Retained unknown fields would take many times the memory that was reserved for the request body.
+        MessageParser<TRequest> discarding = parser.WithDiscardUnknownFields(true);
+        return new Route($"/{service.FullName}/{service.FindMethodByName(method).Name}", needs)
         {
-            Post = exchange =>
-                RpcCall.ServeAsync(exchange, (message, reply) => handler(exchange, new ProtobufFields(message), reply)),
+            Post = exchange => RpcCall.ServeAsync(exchange, discarding, handler),
             PostReads = needs != RequiredPermission.Writing,
         };
+    }
 
-    private async Task OpenSessionAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
+    private async Task<IMessage> OpenSessionAsync(RequestContext exchange, V1.OpenSessionRequest request)
     {
-        TimeSpan lifetime = SessionLifetime;
-        while (fields.Read())
-        {
-            lifetime = fields.Field == 1 ? ReadDuration(fields.Message()) : lifetime;
-            CheckGroup(fields.Field == 2 ? fields.UInt64() : 0);
-        }
-
+        CheckGroup(request.Group);
+        TimeSpan lifetime = ToTimeSpan(request.Lifetime) ?? GroupMessages.DefaultSessionLifetime;
         if (lifetime <= TimeSpan.Zero || lifetime > SessionLifetimeMax)
         {
             throw new RequestRefusedException("the session lifetime must be positive and at most one year");
         }
 
-        reply.WriteNumber(1, await cluster.Group.OpenSessionAsync(lifetime));
+        return new V1.OpenSessionResponse { Session = await cluster.Group.OpenSessionAsync(lifetime) };
     }
 
-    private async Task WriteAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
+    private async Task<IMessage> WriteAsync(RequestContext exchange, V1.WriteRequest request)
     {
-        ReadOnlyMemory<byte> command = default;
-        (ulong session, ulong number, bool isIdempotent) = (0, 0, false);
-        while (fields.Read())
-        {
-            switch (fields.Field)
-            {
-                case 1:
-                    command = fields.Bytes();
-                    break;
-                case 2:
-                    session = fields.UInt64();
-                    break;
-                case 3:
-                    number = fields.UInt64();
-                    break;
-                case 5:
-                    isIdempotent = fields.Bool();
-                    break;
-                case 6:
-                    CheckGroup(fields.UInt64());
-                    break;
-                default:
-                    break;
-            }
-        }
-
-        // Require a session or the idempotent flag, because a gRPC library may retry a call without the caller knowing.
-        if (isIdempotent ? session != 0 || number != 0 : session == 0 || number == 0)
-        {
-            throw new RequestRefusedException(
-                "a write must set session and number so that it is applied exactly once even if retried; call "
-                    + "OpenSession first, or, if the command is safe to apply twice, set idempotent and "
-                    + "omit both fields"
-            );
-        }
-
-        string? key = isIdempotent ? null : string.Create(CultureInfo.InvariantCulture, $"{session}/{number}");
-        (ulong index, byte[] answer) = await RunAsync(exchange, data.ExecuteAsync, command, "", key);
-        reply.WriteNumber(1, index);
-        reply.WriteBytes(2, answer);
+        CheckGroup(request.Group);
+        GroupMessages.Validate(request);
+        string? key = request.Idempotent
+            ? null
+            : string.Create(CultureInfo.InvariantCulture, $"{request.Session}/{request.Number}");
+        (ulong index, ByteString answer) = await RunAsync(exchange, data.ExecuteAsync, request.Command.Memory, "", key);
+        return new V1.WriteResponse { Index = index, Answer = answer };
     }
 
     // Doesn't return the write's result. A client that needs the result resends the write with the same sequence
     // number.
-    private async Task ResolveAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
+    private async Task<IMessage> ResolveAsync(RequestContext exchange, V1.ResolveRequest request)
     {
-        (ulong session, ulong number) = (0, 0);
-        while (fields.Read())
-        {
-            session = fields.Field == 1 ? fields.UInt64() : session;
-            number = fields.Field == 2 ? fields.UInt64() : number;
-            CheckGroup(fields.Field == 3 ? fields.UInt64() : 0);
-        }
-
-        if (session == 0 || number == 0)
-        {
-            throw new RequestRefusedException("session and number must both be set to identify the write");
-        }
-
+        CheckGroup(request.Group);
+        GroupMessages.Validate(request);
         try
         {
             WriteResult result = await cluster.Group.ResolveAsync(
-                new WriteId(default, session, number),
+                new WriteId(default, request.Session, request.Number),
                 RpcCall.TimeoutOf(exchange.Request)
             );
-            reply.WriteNumber(1, 1);
-            reply.WriteNumber(2, result.Index.Value);
+            return new V1.ResolveResponse { Done = true, Index = result.Index.Value };
         }
         catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced)
         {
-            // An empty reply means that the write wasn't applied and never will be.
+            // The write wasn't applied and never will be.
+            return new V1.ResolveResponse();
         }
     }
 
-    private async Task ReadAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
+    private async Task<IMessage> ReadAsync(RequestContext exchange, V1.ReadRequest request)
     {
-        ReadOnlyMemory<byte> query = default;
-        (int consistency, TimeSpan age, ulong minIndex) = (0, default, 0);
-        while (fields.Read())
-        {
-            switch (fields.Field)
-            {
-                case 1:
-                    query = fields.Bytes();
-                    break;
-                case 2:
-                    consistency = fields.Int32();
-                    break;
-                case 3:
-                    age = ReadDuration(fields.Message());
-                    break;
-                case 4:
-                    minIndex = fields.UInt64();
-                    break;
-                case 5:
-                    CheckGroup(fields.UInt64());
-                    break;
-                default:
-                    break;
-            }
-        }
+        CheckGroup(request.Group);
+        TimeSpan age = ToTimeSpan(request.MaxAge) ?? TimeSpan.Zero;
+        V1.Consistency consistency =
+            request.Consistency == V1.Consistency.Unspecified ? V1.Consistency.Linearizable : request.Consistency;
 
         // The HTTP API treats a freshness of zero as unlimited, so a zero age maps to a linearizable read.
         string level = consistency switch
         {
-            0 or 1 => "level=linearizable",
-            2 => "level=weak",
-            3 when age <= TimeSpan.Zero => "level=linearizable",
-            3 => string.Create(CultureInfo.InvariantCulture, $"level=none&freshness={age.TotalMicroseconds:0}us"),
-            4 => string.Create(CultureInfo.InvariantCulture, $"min_index={minIndex}"),
-            5 => "level=none",
+            V1.Consistency.Linearizable => "level=linearizable",
+            V1.Consistency.Lease => "level=weak",
+            V1.Consistency.Bounded when age <= TimeSpan.Zero => "level=linearizable",
+            V1.Consistency.Bounded => string.Create(
+                CultureInfo.InvariantCulture,
+                $"level=none&freshness={age.TotalMicroseconds:0}us"
+            ),
+            V1.Consistency.AtLeast => string.Create(CultureInfo.InvariantCulture, $"min_index={request.AtLeast}"),
+            V1.Consistency.Local => "level=none",
             _ => throw new RequestRefusedException($"unknown read consistency {consistency}"),
         };
-        (ulong index, byte[] answer) = await RunAsync(exchange, data.QueryAsync, query, level, key: null);
-        reply.WriteBytes(1, answer);
-        reply.WriteNumber(2, index);
-        reply.WriteNumber(3, (ulong)Math.Max(1, consistency));
+        (ulong index, ByteString answer) = await RunAsync(
+            exchange,
+            data.QueryAsync,
+            request.Query.Memory,
+            level,
+            key: null
+        );
+        return new V1.ReadResponse
+        {
+            Answer = answer,
+            Index = index,
+            Consistency = consistency,
+        };
     }
 
-    private async Task GetStatusAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
+    private async Task<IMessage> GetStatusAsync(RequestContext exchange, V1.GetStatusRequest request)
     {
-        while (fields.Read())
-        {
-            CheckGroup(fields.Field == 1 ? fields.UInt64() : 0);
-        }
-
-        GroupStatus status = await cluster.Group.StatusAsync();
-        reply.WriteText(1, status.Node.ToString());
-        reply.WriteText(2, cluster.Node.Cluster.ToString());
-        reply.WriteText(3, status.Leader?.ToString());
-        reply.WriteNumber(4, status.Term.Value);
-        reply.WriteNumber(5, status.Commit.Value);
-        reply.WriteNumber(6, status.Applied.Value);
-        reply.WriteNumber(7, status.IsReady ? 1UL : 0);
-        reply.WriteText(8, status.Explain());
+        CheckGroup(request.Group);
+        return GroupMessages.StatusOf(cluster.Node, await cluster.Group.StatusAsync());
     }
 
-    private async Task CheckAsync(RequestContext exchange, ProtobufFields fields, ProtobufWriter reply)
+    private async Task<IMessage> CheckAsync(RequestContext exchange, HealthCheckRequest request)
     {
-        const ulong Serving = 1;
-        const ulong NotServing = 2;
-        string service = "";
-        while (fields.Read())
+        bool serves;
+        if (request.Service == HealthService.Leader)
         {
-            service = fields.Field == 1 ? fields.String() : service;
+            serves = cluster.Group.IsLeader;
         }
-
-        if (service == Leader)
+        else if (request.Service.Length == 0 || request.Service == Group.FullName)
         {
-            reply.WriteNumber(1, cluster.Group.IsLeader ? Serving : NotServing);
-            return;
+            DefaultHttpContext context = ContextOf(exchange, default);
+            using RequestContext inner = begin(context, QueryParameters.Parse(""));
+            await administration.ReadyAsync(inner);
+            serves = context.Response.StatusCode == StatusCodes.Status200OK;
         }
-
-        if (service is not ("" or Group))
+        else
         {
             throw new RequestRefusedException(
                 StatusCodes.Status404NotFound,
-                $"unknown service '{service}': expected '', '{Group}' or '{Leader}'"
+                $"unknown service '{request.Service}': expected '', '{Group.FullName}' or '{HealthService.Leader}'"
             );
         }
 
-        DefaultHttpContext context = ContextOf(exchange, default);
-        using RequestContext inner = begin(context, QueryParameters.Parse(""));
-        await administration.ReadyAsync(inner);
-        reply.WriteNumber(1, context.Response.StatusCode == StatusCodes.Status200OK ? Serving : NotServing);
+        return new HealthCheckResponse { Status = serves ? ServingStatus.Serving : ServingStatus.NotServing };
     }
 
     // Zero, the value of an omitted field, means the default group.
@@ -243,7 +183,7 @@ internal sealed class RpcApi(
     }
 
     // Runs an HTTP API handler in-process as the gRPC call's caller.
-    private async Task<(ulong Index, byte[] Answer)> RunAsync(
+    private async Task<(ulong Index, ByteString Answer)> RunAsync(
         RequestContext exchange,
         Func<RequestContext, Task> serve,
         ReadOnlyMemory<byte> body,
@@ -270,7 +210,7 @@ internal sealed class RpcApi(
         await serve(inner);
         await context.Response.BodyWriter.FlushAsync(exchange.Aborted);
         _ = ulong.TryParse(context.Response.Headers["X-Graft-Index"], CultureInfo.InvariantCulture, out ulong index);
-        return (index, ((MemoryStream)context.Response.Body).ToArray());
+        return (index, UnsafeByteOperations.UnsafeWrap(((MemoryStream)context.Response.Body).ToArray()));
     }
 
     private static DefaultHttpContext ContextOf(RequestContext exchange, ReadOnlyMemory<byte> body)
@@ -280,22 +220,17 @@ internal sealed class RpcApi(
         context.Request.Method = HttpMethods.Post;
         context.Request.ContentType = "application/json";
         context.Request.ContentLength = body.Length;
-        context.Request.Body = new MemoryStream(body.ToArray(), writable: false);
+        context.Request.Body = MemoryMarshal.TryGetArray(body, out ArraySegment<byte> bytes)
+            ? new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false)
+            : new MemoryStream(body.ToArray(), writable: false);
         context.Response.Body = new MemoryStream();
         return context;
     }
 
-    private static TimeSpan ReadDuration(ProtobufFields fields)
-    {
-        (long seconds, int nanoseconds) = (0, 0);
-        while (fields.Read())
-        {
-            seconds = fields.Field == 1 ? unchecked((long)fields.UInt64()) : seconds;
-            nanoseconds = fields.Field == 2 ? fields.Int32() : nanoseconds;
-        }
-
-        long maxSeconds = (long)SessionLifetimeMax.TotalSeconds + 1;
-        return TimeSpan.FromSeconds(Math.Clamp(seconds, -1, maxSeconds))
-            + TimeSpan.FromMicroseconds(nanoseconds / 1_000);
-    }
+    // Duration.ToTimeSpan throws for a value that is out of range. Clamp the value instead.
+    private static TimeSpan? ToTimeSpan(Duration? duration) =>
+        duration is null
+            ? null
+            : TimeSpan.FromSeconds(Math.Clamp(duration.Seconds, -1, (long)SessionLifetimeMax.TotalSeconds + 1))
+                + TimeSpan.FromMicroseconds(duration.Nanos / 1_000);
 }

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Google.Protobuf;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -7,6 +9,11 @@ namespace Graft.Server;
 /// <summary>
 /// Handles the framing of one gRPC call (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md).
 /// </summary>
+/// <remarks>
+/// Grpc.AspNetCore isn't used here. It buffers a request message before any service code runs, whereas the server must
+/// first reserve the message's size from the memory budget that all protocols share. It also requires endpoint routing,
+/// which every node would have to set up at startup.
+/// </remarks>
 internal static class RpcCall
 {
     private const string ContentType = "application/grpc";
@@ -18,11 +25,14 @@ internal static class RpcCall
 
     /// <summary>Serves a gRPC call and reports failures as a gRPC status.</summary>
     /// <param name="exchange">The request, whose caller is authenticated and has the route's permission.</param>
-    /// <param name="handler">Reads the request message and writes the response message.</param>
-    internal static async Task ServeAsync(
+    /// <param name="parser">Parses the request message.</param>
+    /// <param name="handler">Returns the response message.</param>
+    internal static async Task ServeAsync<TRequest>(
         RequestContext exchange,
-        Func<ReadOnlyMemory<byte>, ProtobufWriter, Task> handler
+        MessageParser<TRequest> parser,
+        Func<RequestContext, TRequest, Task<IMessage>> handler
     )
+        where TRequest : IMessage<TRequest>
     {
         if (
             !HttpProtocol.IsHttp2(exchange.Request.Protocol)
@@ -36,31 +46,27 @@ internal static class RpcCall
         }
 
         exchange.Response.ContentType = ContentType;
-        RpcRefusal refusal;
         try
         {
             using var message = new PooledBufferWriter();
             ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
-            await handler(Unpack(body), new ProtobufWriter(message));
+            IMessage response = await handler(exchange, parser.ParseFrom(Unpack(body).Span));
+            response.WriteTo(message);
             byte[] head = new byte[HeadBytes];
             BinaryPrimitives.WriteUInt32BigEndian(head.AsSpan(1), checked((uint)message.WrittenCount));
             await exchange.Response.BodyWriter.WriteAsync(head, exchange.Aborted);
             await message.SendAsync(exchange.Response.BodyWriter, exchange.Aborted);
             exchange.Response.AppendTrailer("grpc-status", "0");
-            return;
         }
-        catch (HranaException malformed)
+        catch (InvalidProtocolBufferException malformed)
         {
-            refusal = RpcRefusal.Of(
-                new RequestRefusedException($"the request message does not match graft.proto: {malformed.Message}")
-            );
+            string text = $"the request message does not match graft.proto: {malformed.Message}";
+            WriteStatus(exchange.Response, RpcStatuses.Of(new RequestRefusedException(text)));
         }
         catch (Exception failure) when (Failures.IsKnown(failure) && !exchange.Aborted.IsCancellationRequested)
         {
-            refusal = RpcRefusal.Of(failure);
+            WriteStatus(exchange.Response, RpcStatuses.Of(failure));
         }
-
-        await refusal.WriteAsync(exchange.Response);
     }
 
     /// <summary>
@@ -78,17 +84,30 @@ internal static class RpcCall
             return TimeSpan.Zero;
         }
 
-        TimeSpan unit = text[^1] switch
+        double ticksPerUnit = text[^1] switch
         {
-            'H' => TimeSpan.FromHours(1),
-            'M' => TimeSpan.FromMinutes(1),
-            'S' => TimeSpan.FromSeconds(1),
-            'm' => TimeSpan.FromMilliseconds(1),
-            'u' => TimeSpan.FromMicroseconds(1),
-            _ => TimeSpan.Zero,
+            'H' => TimeSpan.TicksPerHour,
+            'M' => TimeSpan.TicksPerMinute,
+            'S' => TimeSpan.TicksPerSecond,
+            'm' => TimeSpan.TicksPerMillisecond,
+            'u' => TimeSpan.TicksPerMicrosecond,
+            'n' => 1.0 / TimeSpan.NanosecondsPerTick,
+            _ => 0,
         };
-        double maxCount = TimeoutMax / (unit == TimeSpan.Zero ? TimeoutMax : unit);
-        return unit * Math.Min(count, maxCount) * 0.9;
+        return TimeSpan.FromTicks((long)Math.Round(Math.Min(count * ticksPerUnit, TimeoutMax.Ticks) * 0.9));
+    }
+
+    private static void WriteStatus(HttpResponse response, RpcException failure)
+    {
+        response.AppendTrailer("grpc-status", ((int)failure.StatusCode).ToString(CultureInfo.InvariantCulture));
+        response.AppendTrailer("grpc-message", Uri.EscapeDataString(failure.Status.Detail));
+        foreach (Metadata.Entry trailer in failure.Trailers)
+        {
+            response.AppendTrailer(
+                trailer.Key,
+                trailer.IsBinary ? Convert.ToBase64String(trailer.ValueBytes) : trailer.Value
+            );
+        }
     }
 
     private static ReadOnlyMemory<byte> Unpack(ReadOnlyMemory<byte> body)

@@ -4,6 +4,7 @@ using Graft.Grpc;
 using Grpc.Core;
 using Grpc.Health.V1;
 using Grpc.Net.Client;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
 
@@ -141,6 +142,49 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
 
         Assert.Equal($"{(int)StatusCode.Unavailable}", response.TrailingHeaders.GetValues("grpc-status").Single());
         Assert.Equal("nobody%20leads", response.TrailingHeaders.GetValues("grpc-message").Single());
+    }
+
+    [Theory]
+    [InlineData("50000000n", 45)]
+    [InlineData("50000u", 45)]
+    [InlineData("50m", 45)]
+    [InlineData("2S", 1_800)]
+    [InlineData("1M", 54_000)]
+    [InlineData("99999999H", 77_760_000)]
+    [InlineData("5x", 0)]
+    public void A_call_times_out_shortly_before_its_deadline_in_every_unit(string header, int milliseconds)
+    {
+        var context = new DefaultHttpContext();
+        context.Request.Headers["grpc-timeout"] = header;
+
+        Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), RpcCall.TimeoutOf(context.Request));
+    }
+
+    [Fact]
+    public void Failures_of_http_handlers_have_a_status_code_and_error_details()
+    {
+        (Exception Failure, StatusCode Code, string Reason)[] cases =
+        [
+            (new RequestRefusedException(413, "text"), StatusCode.InvalidArgument, "TOO_LARGE"),
+            (new RequestRefusedException(409, "text"), StatusCode.FailedPrecondition, "CONFLICT"),
+            (new RequestRefusedException(429, "text"), StatusCode.Unavailable, "OVERLOADED"),
+            (new OperationCanceledException("text"), StatusCode.Internal, "INTERNAL"),
+            (new UnknownOutcomeException("text", default), StatusCode.DeadlineExceeded, "OUTCOME_UNKNOWN"),
+        ];
+
+        Assert.All(cases, expected =>
+        {
+            RpcException status = RpcStatuses.Of(expected.Failure);
+            Google.Rpc.ErrorInfo info = status.GetRpcStatus()!.GetDetail<Google.Rpc.ErrorInfo>();
+            Assert.Equal(
+                (expected.Code, "text", expected.Reason, "graft"),
+                (status.StatusCode, status.Status.Detail, info.Reason, info.Domain)
+            );
+            Assert.Equal(
+                expected.Code is StatusCode.Internal or StatusCode.DeadlineExceeded,
+                info.Metadata.ContainsKey("outcome")
+            );
+        });
     }
 
     private GraftGrpcClient ClientOf(string user)
