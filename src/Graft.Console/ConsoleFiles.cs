@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
@@ -12,6 +13,7 @@ namespace Graft.Pages;
 /// references its files by those paths, and modules import each other by relative paths. So a browser can cache them
 /// indefinitely, and fetches all of them again when one changes.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConsoleFiles
 {
     /// <summary>The name of the main page.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>The protocol's hard limits, identical on both sides and listed in docs/internals/wire-format.md.</summary>
@@ -6,6 +8,7 @@ namespace Graft.Network;
 /// docs/internals/museum.md). The limits are not configurable, because a limit changed on only one side would reject
 /// frames that the other side considers valid.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class WireLimits
 {
     /// <summary>

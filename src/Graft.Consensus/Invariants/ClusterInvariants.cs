@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Consensus;
 
 /// <summary>Checks the invariants that span all nodes and incarnations of a cluster, as a global observer.</summary>
@@ -17,6 +19,7 @@ namespace Graft.Consensus;
 /// The cost of a check is proportional to the changes since the previous call, not to the size of the state.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterInvariants
 {
     private readonly SortedDictionary<Term, NodeId> _leaders = [];

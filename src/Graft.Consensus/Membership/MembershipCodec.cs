@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Graft.Consensus;
@@ -24,6 +25,7 @@ namespace Graft.Consensus;
 /// change the disk format.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipCodec
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -10,6 +11,7 @@ namespace Graft.Network;
 /// Only one connection attempt runs at a time. Concurrent calls wait for that attempt, each up to its own timeout.
 /// Thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CallLine : IAsyncDisposable
 {
     private readonly Lock _gate = new();

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 /// <typeparam name="T">The result type.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SharedRun<T>
 {
     private readonly Lock _gate = new();

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Graft.Consensus;
 
@@ -6,6 +7,7 @@ namespace Graft.Network;
 /// <summary>
 /// The checks that every accepting node applies to a handshake, in order, before consulting the host's policy.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HelloRules
 {
     /// <summary>

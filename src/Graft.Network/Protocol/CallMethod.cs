@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>The RPC method numbers that a node serves. The values are part of the wire format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class CallMethod
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -10,6 +11,7 @@ namespace Graft.Network;
 /// </remarks>
 /// <param name="Consistency">The required consistency level.</param>
 /// <param name="Query">The query, or null to only wait until the consistency level is satisfied.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReadCall(ReadConsistency Consistency, ReadOnlyMemory<byte>? Query)
 {
     private const byte HasQuery = 1;

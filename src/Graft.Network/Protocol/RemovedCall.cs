@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -13,6 +14,7 @@ namespace Graft.Network;
 /// The addresses of the remaining members. A client or node that missed the change may know only the removed node, and
 /// can get these addresses from that node.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RemovedCall(
     LogIndex Index,
     bool ShallStop,

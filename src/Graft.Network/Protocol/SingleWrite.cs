@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -18,6 +19,7 @@ namespace Graft.Network;
 /// regular session.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SingleWrite
 {
     /// <summary>The maximum time by which the expiry may be ahead of the session clock.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -6,6 +7,7 @@ namespace Graft.Network;
 /// Encodes the response to <see cref="CallMethod.Transfer"/>, which is carried inside a <see cref="WriteReply"/>:
 /// <c>target u64 · outcome u8</c>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransferReply
 {
     private const int Size = 9;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Text;
 using Graft.Consensus;
 
@@ -13,6 +14,7 @@ namespace Graft.Network;
 /// query the node's status.
 /// </param>
 /// <param name="Others">The nodes that must first confirm that they have no data.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAddress> Others)
 {
     /// <summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>The request body of <see cref="CallMethod.Write"/>.</summary>
@@ -10,6 +12,7 @@ namespace Graft.Network;
 /// <param name="Form">The kind of write.</param>
 /// <param name="Options">The session and sequence number. The deadline is that of the call.</param>
 /// <param name="Command">The command. After parsing, this is a slice of the request body.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteCall(WriteForm Form, WriteOptions Options, ReadOnlyMemory<byte> Command)
 {
     private const byte LocalOnly = 1;

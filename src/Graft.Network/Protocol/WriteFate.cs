@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>Tracks the overall outcome of a write across its attempts.</summary>
@@ -14,6 +16,7 @@ namespace Graft.Network;
 /// <param name="mayBeDone">
 /// Whether another sender has already attempted the write under the same sequence number.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteFate(string nothing, bool mayBeDone = false)
 {
     /// <summary>Whether any attempt may have been executed.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
 
 /// <summary>Encodes the response to a successful write: <c>index varint · result: the rest</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class WriteReply
 {
     /// <summary>Serializes a write result to its wire format.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>
@@ -16,6 +18,7 @@ namespace Graft.Network;
 /// </para>
 /// Thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteSession
 {
     /// <summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>Receives a fetched snapshot.</summary>
@@ -5,6 +7,7 @@ namespace Graft.Network;
 /// Methods are called on the fetch's loop, one at a time. An exception aborts the fetch and propagates to the code that
 /// started the fetch.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotSink
 {
     /// <summary>

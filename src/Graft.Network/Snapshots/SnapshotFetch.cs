@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>The result of a fetch by <see cref="SnapshotFetcher"/>.</summary>
@@ -5,6 +7,7 @@ namespace Graft.Network;
 /// <param name="Refusal">The reason, if the fetch was refused.</param>
 /// <param name="Text">A one-sentence error message, or empty on success.</param>
 /// <param name="ReceivedBytes">The number of bytes that this fetch received.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotFetch(
     SnapshotFetchOutcome Outcome,
     SnapshotRefusal Refusal,
@@ -13,6 +16,7 @@ public readonly record struct SnapshotFetch(
 );
 
 /// <summary>The outcome of a snapshot fetch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotFetchOutcome
 {
     /// <summary>The sink has received every byte.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -6,6 +7,7 @@ namespace Graft.Network;
 /// <remarks>
 /// The total duration is not limited. A fetch continues as long as data arrives within the stall timeout.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotFetcher
 {
     private readonly EndpointOptions _options;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.IO.Pipelines;
 
 namespace Graft.Network;
@@ -6,6 +7,7 @@ namespace Graft.Network;
 /// Adapts a connection accepted by another listener, such as a web server that shares the node's port, for
 /// <see cref="Endpoint.AcceptAsync"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PipeConnection : IConnection
 {
     private readonly IDuplexPipe _pipe;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Threading.Tasks.Sources;
 using Graft.Consensus;
 
@@ -11,6 +12,7 @@ namespace Graft.Network;
 /// May be set from any thread. The loop resumes on its own scheduling context, never on the stack of the thread that
 /// sets the signal. Unlike a semaphore, this class does not allocate.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AsyncSignal : IValueTaskSource, ILongWork
 {
     private readonly Lock _gate = new();

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Network;
 
 /// <summary>
@@ -15,6 +17,7 @@ namespace Graft.Network;
 /// that same thread.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InlineWork
 {
     [ThreadStatic]

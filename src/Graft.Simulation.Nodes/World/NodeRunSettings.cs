@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
 /// Settings for running a seed. They control the length of the run and which faults are omitted. The seed determines
 /// everything else.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeRunSettings
 {
     /// <summary>The length of the first phase, in simulated seconds.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Nodes;
 
 /// <summary>The result of running one seed of the whole-node simulation.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeSeedReport
 {
     /// <summary>The seed.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Graft.Consensus;
 
@@ -7,6 +8,7 @@ namespace Graft.Simulation.Nodes;
 /// Simulates whole nodes and their callers for one seed: first with injected faults, then with the cluster healed.
 /// </summary>
 /// <remarks>docs/internals/simulation.md describes the scenarios and the checks.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class NodeWorld
 {
     private static readonly TimeSpan HealTime = TimeSpan.FromSeconds(90);

@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Core;
 
 /// <summary>
 /// Settings for running a seed. They control the length of the run, and the seed determines everything else.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RunSettings
 {
     /// <summary>Whether machines lose their stored data after the cluster has settled.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Core;
 
 /// <summary>The result of running one seed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeedReport
 {
     public required ulong Seed { get; init; }

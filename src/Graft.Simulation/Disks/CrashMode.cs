@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Disks;
 
 /// <summary>Determines which unflushed changes survive a power loss.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CrashMode
 {
     /// <summary>

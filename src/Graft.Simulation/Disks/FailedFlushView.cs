@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Disks;
 
 /// <summary>Determines the result of reading data that a failed flush discarded (Rebello et al., ATC'20).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FailedFlushView
 {
     /// <summary>

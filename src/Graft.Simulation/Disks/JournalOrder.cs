@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Disks;
 
 /// <summary>
 /// Determines which subsets of the pending metadata can survive a power loss. In both modes, any subset of the data can
 /// survive.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum JournalOrder
 {
     /// <summary>

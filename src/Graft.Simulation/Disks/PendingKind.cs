@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Disks;
 
 /// <summary>The kinds of change that can be pending.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PendingKind
 {
     /// <summary>File data. This is the only kind that can be torn.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 using Graft.Storage;
 
@@ -38,6 +39,7 @@ namespace Graft.Simulation.Disks;
 /// Not thread-safe, because a simulation is single-threaded.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimulatedDisk : IDisk
 {
     /// <summary>The quota cost of a file or directory itself, in bytes.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Disks;
 
 /// <summary>The characteristics of the simulated disk and file system.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulatedDiskOptions
 {
     /// <summary>The granularity of torn writes: 512 or 4096 bytes.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Simulation.Storage;
 
 /// <summary>The result of running one seed of the log simulation.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogSeedReport
 {
     /// <summary>The seed.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Sqlite;
@@ -8,6 +9,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// A cluster rejects multi-part requests until all members run a release that supports them.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SqlParts
 {
     /// <summary>The maximum size of a multi-part request, in bytes.</summary>

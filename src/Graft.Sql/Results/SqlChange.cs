@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Sqlite;
 
 /// <summary>The result of a statement that returns no columns.</summary>
@@ -8,4 +10,5 @@ namespace Graft.Sqlite;
 /// <param name="LastRowId">
 /// The rowid of the last row inserted so far in this request, or zero before the first insert.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SqlChange(int Item, long RowsAffected, long LastRowId) : SqlResult(Item);

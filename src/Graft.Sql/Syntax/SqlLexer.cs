@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Graft.Sqlite;
@@ -10,6 +11,7 @@ namespace Graft.Sqlite;
 /// Works on UTF-8 bytes or UTF-16 chars. The step cost that nodes charge for a statement depends on this lexer, so its
 /// behavior must never change.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SqlLexer
 {
     /// <summary>

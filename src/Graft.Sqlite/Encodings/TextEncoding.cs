@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text;
 
 namespace Graft.Sqlite;
@@ -9,6 +10,7 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <param name="Encoding">The encoding, which throws on invalid bytes.</param>
 /// <param name="Name">The display name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TextEncoding(Encoding Encoding, string Name)
 {
     private const int BlockBytes = 1 << 18;

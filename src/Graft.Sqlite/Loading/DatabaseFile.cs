@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -11,6 +12,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// The data is only read. However, a WAL left by an application that exited early may be checkpointed into the file.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DatabaseFile : IDisposable
 {
     private const int ChunkBytes = 64 * 1024;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
@@ -20,6 +21,7 @@ namespace Graft.Storage;
 /// cannot fsync directories.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskSelfTest
 {
     private const string FileName = "self-test";

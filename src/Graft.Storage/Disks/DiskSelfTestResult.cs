@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Storage;
 
 /// <summary>The result of a <see cref="DiskSelfTest"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiskSelfTestResult
 {
     internal DiskSelfTestResult(string? failure) => Failure = failure;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Numerics;
 using Graft.Consensus;
 
@@ -8,6 +9,7 @@ namespace Graft.Storage;
 /// The checksum is verified on receipt, during recovery and on every read. Never recompute the checksum of an entry
 /// received from elsewhere, because that would hide any corruption in transit (H17 in docs/internals/museum.md).
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class EntryChecksum
 {
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -19,6 +20,7 @@ namespace Graft.Storage;
 /// votes with a shorter log than it acknowledged could undo a commit.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GroupRestore(RestoredState State, LogWrite? First, ImmutableArray<string> Notes)
 {
     /// <summary>Restores a group from its recovered log and the newest valid snapshot in the store.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -5,4 +6,5 @@ namespace Graft.Storage;
 /// <summary>One snapshot of a group, as identified by the file name.</summary>
 /// <param name="Last">The last entry that the snapshot covers.</param>
 /// <param name="Verdict">The result of verifying the snapshot.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotListing(EntryId Last, SnapshotVerdict Verdict);

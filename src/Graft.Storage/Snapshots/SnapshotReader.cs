@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -14,6 +15,7 @@ namespace Graft.Storage;
 /// discarded entirely.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotReader : IDisposable
 {
     private const long None = -2;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -13,6 +14,7 @@ namespace Graft.Storage;
 /// <see cref="SnapshotStore.OpenReceive"/> resumes.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotReceiver : IDisposable
 {
     private const int ReadBytes = 64 * 1024;

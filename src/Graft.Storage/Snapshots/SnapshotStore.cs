@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -13,6 +14,7 @@ namespace Graft.Storage;
 /// that exception again. Reading still works.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SnapshotStore
 {
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -7,6 +8,7 @@ namespace Graft.Storage;
 /// Writes a snapshot as the state machine streams it. The snapshot does not exist until <see cref="Complete"/> returns.
 /// </summary>
 /// <remarks>Not thread-safe. If disposed without <see cref="Complete"/>, it deletes the partial file.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotWriter : IDisposable
 {
     private readonly SnapshotFile _file;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Graft.Consensus;
@@ -18,6 +19,7 @@ namespace Graft.Storage;
 /// The problem and the violated rule (docs/internals/storage-format.md, section 3); empty for a valid record.
 /// </param>
 /// <param name="Body">The body.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogRecord(
     string Segment,
     long Offset,

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Storage;
 
 /// <summary>The result of verifying a whole log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LogState
 {
     /// <summary>The log is intact.</summary>

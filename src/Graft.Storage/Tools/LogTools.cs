@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Graft.Consensus;
@@ -24,6 +25,7 @@ namespace Graft.Storage;
 /// on such a directory.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LogTools
 {
     private const string Directory = "log";

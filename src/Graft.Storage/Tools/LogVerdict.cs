@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Graft.Storage;
 
@@ -17,6 +18,7 @@ namespace Graft.Storage;
 /// <param name="Segments">The number of needed segments.</param>
 /// <param name="Records">The number of records read from them.</param>
 /// <param name="Bytes">The number of bytes read from them.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogVerdict(
     LogState State,
     string Explanation,

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Graft.Storage;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Graft.Storage;
 /// result.
 /// </summary>
 /// <param name="time">The clock to measure with.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FlushWatch(TimeProvider time)
 {
     private long _lastTicks = -1;

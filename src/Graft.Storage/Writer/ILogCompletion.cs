@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Graft.Storage;
 
 /// <summary>
 /// Receives the outcome of a write. The methods are called on the writer's threads, for one write of a group at a time.
 /// Other writes wait meanwhile, so record the outcome, submit any follow-up writes, and return quickly.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILogCompletion
 {
     /// <summary>Called when the whole write is durable, as <paramref name="token"/> proves.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Graft.Storage;
 
 /// <summary>Options for a log's writer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogWriterOptions
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -20,6 +21,7 @@ namespace Graft.Storage;
 /// </para>
 /// <para>Not thread-safe.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RefusedWrites
 {
     private readonly SortedDictionary<GroupId, (LogWrite First, LogIndex Untouched)> _groups = [];
