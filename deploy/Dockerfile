@@ -4,8 +4,10 @@
 FROM debian:12-slim
 
 COPY graft_*_amd64.deb /tmp/
+# Slim images exclude /usr/share/doc, where the package has its third-party notices.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates /tmp/graft_*_amd64.deb \
+ && apt-get install -y --no-install-recommends -o 'Dpkg::Options::=--path-include=/usr/share/doc/graft/*' \
+    ca-certificates /tmp/graft_*_amd64.deb \
  && rm -rf /tmp/graft_*_amd64.deb /var/lib/apt/lists/*
 
 # The package has created the graft user and its home directory.
