@@ -78,6 +78,9 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
                         RejectReason.NoLeader,
                         $"Timed out opening a session with group {options.Group}. {_lastOpenError ?? leader.Why}"
                     )
+                    {
+                        LastError = _lastOpenError ?? leader.Why,
+                    }
                     : new RejectedException(
                         RejectReason.TimedOut,
                         "Timed out waiting to send the write, because this client is at its limit of "

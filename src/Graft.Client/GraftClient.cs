@@ -274,8 +274,14 @@ public sealed class GraftClient : IAsyncDisposable
         throw new ReadFailedException(
             RejectReason.TimedOut,
             $"Timed out waiting for a node to describe group {_options.Group}. {_leader.Why}"
-        );
+        )
+        {
+            LastError = _leader.Why,
+        };
     }
+
+    /// <summary>Returns the error of each node whose last connection attempt failed.</summary>
+    internal IOException[] ListConnectErrors() => _nodes.Failures();
 
     /// <summary>
     /// Changes the membership. The client does not retry a request that may have taken effect, so after an unknown
@@ -340,7 +346,7 @@ public sealed class GraftClient : IAsyncDisposable
         if (!TransferReply.TryRead(result.Answer.Span, out TransferResult transfer))
         {
             throw new UnknownOutcomeException(
-                "The leader's response is not a leadership transfer result that this version knows.",
+                $"The leader's response is not a leadership transfer result {StableText.UnknownFormat}.",
                 default
             );
         }

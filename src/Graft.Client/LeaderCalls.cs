@@ -207,7 +207,10 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             // Include the last errors of nodes that are in back-off, because they still apply.
             (NoLeaderReason, Why) = (
                 RejectReason.TimedOut,
-                string.Join(" ", nodes.Failures() is { Length: > 0 } all ? all : errors)
+                string.Join(
+                    " ",
+                    nodes.Failures() is { Length: > 0 } all ? all.Select(static error => error.Message) : errors
+                )
             );
         }
 

@@ -19,12 +19,13 @@ internal sealed class NodeLine : IAsyncDisposable
     private NodeAddress? _alternativeAddress;
     private long _failedAt;
     private TimeSpan _pause;
-    private string _lastError = "";
+    private IOException? _lastError;
+    private string _name = "";
 
     internal NodeLine(Nodes nodes, NodeId? node, NodeAddress address, BackOff backOff, TimeProvider time)
     {
         (_nodes, _node, _address, _backOff, _time) = (nodes, node, address, backOff, time);
-        _line = new CallLine(OpenAsync, node?.ToString() ?? address.ToString(), time);
+        _line = new CallLine(OpenAsync, address.ToString(), time);
     }
 
     /// <summary>The node's ID, or null for a seed that hasn't responded yet.</summary>
@@ -56,7 +57,8 @@ internal sealed class NodeLine : IAsyncDisposable
     /// </summary>
     internal RejectedException? Foreign { get; private set; }
 
-    internal string Name => Node?.ToString() ?? Address.ToString();
+    /// <summary>The node's name for error messages, or else the address.</summary>
+    internal string Name => Volatile.Read(ref _name) is { Length: > 0 } name ? name : Address.ToString();
 
     internal bool IsOpen => _line.IsOpen;
 
@@ -88,7 +90,7 @@ internal sealed class NodeLine : IAsyncDisposable
     }
 
     /// <summary>The error of the last connection attempt, or null if that attempt didn't fail.</summary>
-    internal string? LastConnectError
+    internal IOException? LastConnectError
     {
         get
         {
@@ -100,6 +102,9 @@ internal sealed class NodeLine : IAsyncDisposable
     }
 
     internal bool IsUsable => Foreign is null && (IsOpen || NotBefore == TimeSpan.Zero);
+
+    /// <summary>Records the node's name, which is empty if the node has none.</summary>
+    internal void SetName(string name) => Volatile.Write(ref _name, name);
 
     /// <summary>Records an alternative address for the node, to try after the current address fails.</summary>
     internal void Suggest(NodeAddress address)
@@ -179,7 +184,7 @@ internal sealed class NodeLine : IAsyncDisposable
                 _ => Foreign,
             };
 
-            (_failedAt, _pause, _lastError) = (_time.GetTimestamp(), _nodes.NextDelay(_backOff), failure.Message);
+            (_failedAt, _pause, _lastError) = (_time.GetTimestamp(), _nodes.NextDelay(_backOff), failure);
             if (_alternativeAddress is { } other)
             {
                 (_address, _alternativeAddress) = (other, _address);

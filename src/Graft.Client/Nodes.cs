@@ -93,11 +93,11 @@ internal sealed class Nodes : IAsyncDisposable
     }
 
     /// <summary>Returns the last connection error of each node, including those in back-off.</summary>
-    internal string[] Failures()
+    internal IOException[] Failures()
     {
         lock (_gate)
         {
-            return [.. _nodes.Values.Concat(_seeds).Select(static line => line.LastConnectError).OfType<string>()];
+            return [.. _nodes.Values.Concat(_seeds).Select(static line => line.LastConnectError).OfType<IOException>()];
         }
     }
 
@@ -249,6 +249,8 @@ internal sealed class Nodes : IAsyncDisposable
                     // channel would only duplicate the connection.
                     _nodes.Add(node, NewLine(node, address));
                 }
+
+                _nodes.GetValueOrDefault(node)?.SetName(NodeAddress.Divide(text).Name);
             }
 
             if (info.Leader is not { } leader || info.Term < _term)

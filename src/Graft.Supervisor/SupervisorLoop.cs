@@ -105,7 +105,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
         // A run that is stopped before its application starts has not failed.
         int exitCode = _hasBegun ? _processes.Program.ExitCode : 128 + Linux.Terminate;
-        _node.Log(LogLevel.Information, Summarize());
+        _node.Log(LogLevel.Debug, Summarize());
         _node.SendEnded(exitCode);
         _node.Drain();
         return exitCode;
@@ -233,7 +233,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         }
 
         _node.Log(
-            LogLevel.Warning,
+            hasMajority ? LogLevel.Information : LogLevel.Warning,
             hasMajority
                 ? "Quorum restored: the application's writes resume."
                 : "Quorum lost: the application's writes are blocked, as if another writer had locked the "

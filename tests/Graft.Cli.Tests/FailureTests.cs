@@ -27,7 +27,7 @@ public sealed class FailureTests
     public void Without_a_quorum_nothing_was_applied_and_it_may_be_tried_again()
     {
         Failure failure = Map(
-            new RejectedException(RejectReason.NoLeader, "It wasn't taken. n1 says much."),
+            new RejectedException(RejectReason.NoLeader, "Timed out.") { LastError = "n1 says much." },
             CallKind.Write,
             Around(2)
         );
@@ -60,7 +60,7 @@ public sealed class FailureTests
     public void A_failed_election_among_reachable_voters_is_explained_by_name()
     {
         Failure failure = Map(
-            new RejectedException(RejectReason.NoLeader, "It wasn't taken. n3 has no connection to n2."),
+            new RejectedException(RejectReason.NoLeader, "Timed out.") { LastError = "n3 has no connection to n2." },
             CallKind.Write,
             Around(1, 2, 3)
         );
@@ -80,24 +80,30 @@ public sealed class FailureTests
     }
 
     [Fact]
-    public void A_disconnect_during_a_plaintext_handshake_suggests_TLS()
+    public void The_advice_for_an_unreachable_cluster_depends_on_the_connection_errors()
     {
-        Failure hungUp = Map(
-            new ReadFailedException(
-                RejectReason.TimedOut,
-                "In vain. 10.0.0.1:8080 ended the connection during the hello."
-            ),
-            CallKind.Read,
-            null
-        );
-        Failure refused = Map(
-            new ReadFailedException(RejectReason.TimedOut, "In vain. Connection refused."),
-            CallKind.Read,
-            null
-        );
+        Failure failure = Map(new ReadFailedException(RejectReason.TimedOut, "Timed out."), CallKind.Read, null);
+        var waiting = new HelloRefusal(RefusalCode.NotReady, 0, 0, WaitingCall.Refusal);
+        Failure Advise(IOException error, bool usesTls) =>
+            FailureMap.WithConnectAdvice(failure, [error], Seeds, usesTls);
 
-        Assert.Contains("--ca FILE", FailureMap.WithTlsHint(hungUp).Facts[^1], StringComparison.Ordinal);
-        Assert.Same(refused, FailureMap.WithTlsHint(refused));
+        Assert.Contains(
+            "add --ca FILE",
+            Advise(new HandshakeClosedException(""), false).Facts[^1],
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "remove --tls",
+            Advise(new NoTlsException("", new IOException()), true).Facts[^1],
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "graft bootstrap",
+            Advise(new HelloRefusedException(Seeds.Addresses[0], waiting), false).Hints[0],
+            StringComparison.Ordinal
+        );
+        Assert.Same(failure, Advise(new HandshakeClosedException(""), true));
+        Assert.Same(failure, Advise(new IOException("Connection refused."), false));
     }
 
     [Fact]
@@ -181,7 +187,7 @@ public sealed class FailureTests
         Failure failure = Map(
             new MembershipRefusedException(
                 MembershipRefusal.NotMember,
-                "n9 is no member.",
+                "n9 is not a member.",
                 new LogIndex(4),
                 new NodeId(1)
             ),
@@ -190,7 +196,7 @@ public sealed class FailureTests
         );
 
         Assert.Equal(FailureCode.Refused, failure.Code);
-        Assert.Equal(["n9 is no member"], failure.Facts);
+        Assert.Equal(["n9 is not a member"], failure.Facts);
     }
 
     [Fact]

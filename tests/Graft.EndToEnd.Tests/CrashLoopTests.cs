@@ -45,7 +45,7 @@ public sealed class CrashLoopTests
                     await AskAsync(cluster, node, ReadConsistency.Linearizable, bound.Token)
                         is { Outcome: not CallOutcome.Done } refused
                     && refused.Text.Contains(
-                        "Each time that it was applied the process ended",
+                        "The process crashed on every attempt to apply this entry",
                         StringComparison.Ordinal
                     )
                 )

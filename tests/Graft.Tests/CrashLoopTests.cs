@@ -28,7 +28,8 @@ public sealed class CrashLoopTests
             {
                 ApplyHaltedException why = node.Group().Halted!;
                 Assert.Contains(
-                    $"stopped applying the log at entry {why.Index}. Each time that it was applied the process ended",
+                    $"stopped applying the log at entry {why.Index}. The process crashed on every attempt to "
+                        + "apply this entry",
                     why.Message,
                     StringComparison.Ordinal
                 );

@@ -268,10 +268,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             {
                 await FailIfFullAsync(_replay.ApplyAsync(page));
             }
-            catch (ApplyHaltedException halted) when (halted.InnerException is SqliteLibraryException other)
+            catch (ApplyHaltedException halted)
+                when (halted.InnerException is SqliteLibraryException { RequiredEngine: { } needed })
             {
-                // Keep only the first sentence, which names the nodes' library. The rest is advice for running a node.
-                string needed = other.Message.Split(". ")[0];
                 throw new LibraryMismatchException(needed, _snapshot, halted);
             }
 

@@ -56,15 +56,16 @@ internal static class ArchiveFailure
             Hints = [$"graft archive {ShellWord.Of(archive.Url)}", "graft doctor"],
         };
 
-    // SQLite has no exception type for a full disk, so match on the message.
     private static bool IsFull(Exception failed)
     {
         for (Exception? cause = failed; cause is not null; cause = cause.InnerException)
         {
             if (
-                cause is DiskException { Error: DiskError.NoSpace }
-                || cause.Message.Contains("disk is full", StringComparison.OrdinalIgnoreCase)
-                || cause.Message.Contains("No space left", StringComparison.OrdinalIgnoreCase)
+                cause
+                    is DiskException { Error: DiskError.NoSpace }
+                        or RejectedException { Reason: RejectReason.DiskFull }
+                || (cause is SqliteException sqlite && ResultCode.Primary(sqlite.Code) == ResultCode.Full)
+                || (cause is IOException system && DiskException.ErrorOf(system) == DiskError.NoSpace)
             )
             {
                 return true;
@@ -80,7 +81,7 @@ internal static class ArchiveFailure
             Facts =
             [
                 other.Message,
-                ReleasedSqlite.FindRelease(other.Message) is { } release
+                ReleasedSqlite.FindRelease(other.RequiredEngine) is { } release
                     ? $"graft {release} includes this SQLite version"
                     : "use the same graft release as the nodes",
                 "each node also keeps a copy of the library in sqlite/engines under its data directory",

@@ -26,12 +26,8 @@ internal sealed record FoundWrite(ulong Index, DateTimeOffset Time, string? User
         EntryText.Describe(entry.Kind, entry.Payload, command =>
         {
             string? user = SqlWire.UserOf(command);
-            string text = SqlWire.Describe(command);
+            string text = SqlWire.Describe(command, includeUser: false);
             string[] values = [.. SqlWire.DescribeValues(command, ValueBytesMax).SelectMany(static each => each)];
-
-            // Strip the user, which is shown in a separate column.
-            string end = $" (as {user})";
-            text = user is not null && text.EndsWith(end, StringComparison.Ordinal) ? text[..^end.Length] : text;
             found = new(index, time, user, values.Length == 0 ? text : $"{text} [{string.Join(", ", values)}]");
             return "";
         });

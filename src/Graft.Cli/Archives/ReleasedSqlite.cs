@@ -9,10 +9,11 @@ internal static class ReleasedSqlite
     // Add an entry for each release that changes the SQLite version, and keep the existing entries.
     private static readonly (string Sqlite, string Release)[] All = [("3.53.4", "0.2.0")];
 
-    /// <summary>Finds the first release that shipped the SQLite version mentioned in a message.</summary>
+    /// <summary>Finds the first release that shipped the SQLite version of an engine.</summary>
+    /// <param name="engine">The engine's description as the log stores it: <c>SQLite VERSION, …</c>.</param>
     /// <returns>
     /// Null if no release shipped that version, which means that the library came from another application.
     /// </returns>
-    internal static string? FindRelease(string sentence) =>
-        Array.Find(All, each => sentence.Contains($"SQLite {each.Sqlite},", StringComparison.Ordinal)).Release;
+    internal static string? FindRelease(string engine) =>
+        Array.Find(All, each => engine.StartsWith($"SQLite {each.Sqlite},", StringComparison.Ordinal)).Release;
 }

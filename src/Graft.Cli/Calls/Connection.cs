@@ -60,10 +60,24 @@ internal sealed class Connection : IAsyncDisposable
                 : null;
             if (FailureMap.Of(thrown, kind, _run.Seeds, _run.Timeout, seen) is { } failure)
             {
-                throw new FailureException(_run.TlsForCalls is null ? FailureMap.WithTlsHint(failure) : failure)
+                failure = FailureMap.WithConnectAdvice(
+                    failure,
+                    Client.ListConnectErrors(),
+                    _run.Seeds,
+                    usesTls: _run.TlsForCalls is not null
+                );
+
+                // Nodes identify each other by ID. If the cluster responded, look up the names.
+                if (
+                    !FailureMap.NeedsClusterState(thrown)
+                    && failure.Facts.Any(NodeIdText.IsIn)
+                    && await TryDescribeAsync(cancellation) is { } group
+                )
                 {
-                    Seen = seen,
-                };
+                    failure = FailureMap.WithNames(failure, group);
+                }
+
+                throw new FailureException(failure) { Seen = seen };
             }
 
             throw;

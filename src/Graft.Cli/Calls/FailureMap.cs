@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
 
@@ -35,7 +36,7 @@ internal static class FailureMap
             case FailureException known:
                 return known.Failure;
             case MembershipRefusedException { Reason: RejectReason.MembersRefused } refused:
-                return new Failure(FailureCode.Refused, "the membership change was refused")
+                return new Failure(FailureCode.Refused, "the membership change was rejected")
                 {
                     Facts = [Sentence(refused.Message)],
                     Outcome = unchanged,
@@ -44,7 +45,7 @@ internal static class FailureMap
             case UnknownOutcomeException unknown:
                 return OfUnknown(unknown, kind, timeout, status);
             case ReadFailedException failed when IsLeaderless(failed.Reason):
-                return Leaderless(failed.Message, unchanged, seeds, seen, kind);
+                return Leaderless(Detail(failed), unchanged, seeds, seen, kind);
             case RejectedException { Reason: RejectReason.Unauthorized } refused:
                 return new Failure(FailureCode.Auth, "access denied")
                 {
@@ -53,7 +54,7 @@ internal static class FailureMap
                     Hints = ["graft help security"],
                 };
             case RejectedException rejected when IsLeaderless(rejected.Reason):
-                return Leaderless(rejected.Message, unchanged, seeds, seen, kind);
+                return Leaderless(Detail(rejected), unchanged, seeds, seen, kind);
             case OverloadedException busy:
                 return new Failure(FailureCode.Refused, "the cluster is overloaded")
                 {
@@ -110,32 +111,55 @@ internal static class FailureMap
         }
     }
 
-    /// <summary>
-    /// Adds a TLS hint to the failure of a plaintext call. A node that uses TLS cannot parse the handshake and closes
-    /// the connection.
-    /// </summary>
-    internal static Failure WithTlsHint(Failure failure) =>
-        failure.Code == FailureCode.Unreachable
-        && failure.Facts.Any(static fact => fact.Contains("during the hello", StringComparison.Ordinal))
-            ? failure with
-            {
-                Facts = failure.Facts.Add(
-                    "if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate"
-                ),
-            }
+    /// <summary>Adds advice to the failure of a call that reached no member.</summary>
+    /// <param name="failure">The failure.</param>
+    /// <param name="connectErrors">The error of the last connection attempt to each node.</param>
+    /// <param name="seeds">The addresses that were contacted.</param>
+    /// <param name="usesTls">Whether the call used TLS.</param>
+    internal static Failure WithConnectAdvice(
+        Failure failure,
+        IOException[] connectErrors,
+        SeedList seeds,
+        bool usesTls
+    )
+    {
+        if (failure.Code != FailureCode.Unreachable)
+        {
+            return failure;
+        }
+
+        // A node that uses TLS cannot parse a plaintext handshake, and closes the connection.
+        string? advice =
+            !usesTls && connectErrors.Any(static error => error is HandshakeClosedException)
+                ? "if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate"
+            : connectErrors.Any(static error => error is NoTlsException)
+                ? "to connect without TLS, remove --tls, --ca and --cert"
+            : null;
+        return advice is not null ? failure with { Facts = failure.Facts.Add(advice), Hints = [] }
+            : connectErrors.Any(NodeErrorText.IsWaitingForCluster)
+                ? failure with
+                {
+                    Hints = [$"graft bootstrap{seeds.CommandSuffix}"],
+                }
             : failure;
+    }
+
+    /// <summary>Replaces the node IDs in the facts of a failure with the members' names.</summary>
+    internal static Failure WithNames(Failure failure, GroupInfo group)
+    {
+        (NodeId, string)[] names =
+        [
+            .. group.Addresses.Select(static row => (row.Node, NodeAddress.Divide(row.Address).Name)),
+        ];
+        return failure with { Facts = [.. failure.Facts.Select(fact => NodeIdText.Replace(fact, names))] };
+    }
 
     /// <summary>Creates the failure for a SQLite error in a response.</summary>
     /// <param name="failure">The SQLite error.</param>
     /// <param name="sql">The SQL text that contains the statement.</param>
     /// <param name="outcome">The outcome of the other statements.</param>
     internal static Failure OfSql(SqlFailure failure, string sql, Outcome outcome) =>
-        new(
-            failure.Message.Contains(" lacks the permission", StringComparison.Ordinal)
-                ? FailureCode.Auth
-                : FailureCode.Sql,
-            failure.Message
-        )
+        new(NodeErrorText.IsMissingPermission(failure) ? FailureCode.Auth : FailureCode.Sql, failure.Message)
         {
             Facts = SqlExcerpt.Of(sql, failure.Message),
             Outcome = outcome,
@@ -159,7 +183,7 @@ internal static class FailureMap
             };
 
     private static Failure Leaderless(
-        string message,
+        string detail,
         Outcome outcome,
         SeedList seeds,
         LeaderlessView? seen,
@@ -170,14 +194,10 @@ internal static class FailureMap
         {
             return new Failure(FailureCode.Unreachable, "no cluster member is reachable")
             {
-                Facts = [$"tried {seeds} ({seeds.Origin})", Detail(message)],
+                Facts = [$"tried {seeds} ({seeds.Origin})", detail],
                 Outcome = outcome,
                 IsRetryable = true,
-                Hints =
-                    message.Contains(WaitingCall.Refusal.TrimEnd('.'), StringComparison.Ordinal)
-                        ? [$"graft bootstrap{seeds.CommandSuffix}"]
-                    : seeds.IsDefault ? [$"graft start {SeedList.Default}"]
-                    : [],
+                Hints = seeds.IsDefault ? [$"graft start {SeedList.Default}"] : [],
             };
         }
 
@@ -190,7 +210,7 @@ internal static class FailureMap
             .. down.Length > 0 ? [$"no response from {string.Join(", ", down)}"] : Array.Empty<string>(),
             // Without a quorum, the nodes' detailed messages only repeat the line above.
             isQuorumUp
-                ? NodeNames.In(Detail(message), seen)
+                ? NodeNames.In(detail, seen)
                 : $"check whether {(down.Length == 1 ? "that node is" : "those nodes are")} running, possibly "
                     + "at another address: graft help no-quorum",
         ];
@@ -216,17 +236,8 @@ internal static class FailureMap
                 or RejectReason.TimedOut
                 or RejectReason.Stopping;
 
-    // Nodes use the same reason for requests that they can't parse and for requests that they refuse, such as a
-    // leadership transfer to a node that is down. Only the message distinguishes the two.
     private static bool IsVersionMismatch(RejectedException rejected) =>
-        rejected.Reason == RejectReason.NoSuchGroup
-        || (
-            rejected.Reason == RejectReason.Malformed
-            && (
-                rejected.Message.Contains("that this version knows", StringComparison.Ordinal)
-                || rejected.Message.Contains("may be older than its caller", StringComparison.Ordinal)
-            )
-        );
+        rejected.Reason == RejectReason.NoSuchGroup || NodeErrorText.IsNotUnderstood(rejected);
 
     private static string Describe(RejectReason reason) =>
         reason switch
@@ -242,9 +253,9 @@ internal static class FailureMap
             _ => "the cluster rejected the request",
         };
 
-    // The first sentence of a client library message states the outcome, which is reported separately. Keep only the
-    // rest, which is the last node's response.
-    private static string Detail(string message) => Sentence(message.Split(". ", 2)[^1]);
+    // The outcome is reported separately, so prefer the last node's response to the client library's summary.
+    private static string Detail(GraftException failed) =>
+        Sentence(failed.LastError is { Length: > 0 } last ? last : failed.Message);
 
     // Client library messages end with a period, but the lines in Failure.Facts don't.
     private static string Sentence(string message) => message.TrimEnd().TrimEnd('.');

@@ -36,7 +36,7 @@ internal static class NodeNames
         {
             1 => named[0],
             0 => throw new FailureException(
-                new Failure(FailureCode.Refused, $"'{name}' is no member of this cluster")
+                new Failure(FailureCode.Refused, $"'{name}' is not a member of this cluster")
                 {
                     Facts = [$"members: {string.Join(", ", InOrder(view.Members).Select(Name))}"],
                     Outcome = Outcome.NotApplied,

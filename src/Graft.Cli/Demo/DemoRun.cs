@@ -235,7 +235,8 @@ internal sealed class DemoRun : IAsyncDisposable
             return;
         }
 
-        // List all addresses, because pressing k kills one of the nodes.
+        // Pressing k kills the leader, so link to a follower's console, and list all addresses in the commands.
+        DemoNode follower = _nodes.Last(node => node.Id != view.Leader.ToString());
         string all = string.Join(',', _nodes.Select(static node => node.Address.ToString()));
         Print(
             string.Concat(
@@ -247,7 +248,7 @@ internal sealed class DemoRun : IAsyncDisposable
                 + (isLoaded ? $"Loaded sample data: {DemoSample.Loaded}.\n" : "Using the data from the previous run.\n")
                 + $"""
 
-                  See it      http://{_nodes[0].Address}/ui/
+                  See it      http://{follower.Address}/ui/
                   Ask it      {_run.Terminal.Name} query "{SampleQuery}" -c {all}
                   Change it   {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
                   Watch it    {_run.Terminal.Name} status --watch -c {all}

@@ -13,11 +13,11 @@ internal static class DirectoryChecks
             (LogTools.Describe(disk), LogTools.Verify(disk))
         );
         checks.Add(
-            identity.Identity == "sound" ? CheckLevel.Ok : CheckLevel.Fail,
+            identity.IsIntact ? CheckLevel.Ok : CheckLevel.Fail,
             identity.Node is { } node
                 ? $"{directory} belongs to node {node} of cluster {identity.Cluster}"
                 : $"{directory}: identity {identity.Identity}",
-            identity.Identity == "sound" ? "" : identity.Identity
+            identity.IsIntact ? "" : identity.Identity
         );
         checks.Add(
             verdict.State switch

@@ -89,7 +89,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         if (answer.FirstFailure is { } failure)
         {
             int at = failure.Item - before.Length;
-            bool isOfParent = failure.Message.Contains("FOREIGN KEY", StringComparison.Ordinal);
+            bool isOfParent = failure.Code == ResultCode.ConstraintForeignKey;
             string where = at >= 0 && at < _batch.Count && !isOfParent ? $"line {Words.Number(_batch[at].Line)}: " : "";
             throw new FailureException(
                 WithProgress(

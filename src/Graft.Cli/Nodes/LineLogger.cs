@@ -6,13 +6,13 @@ namespace Graft.Cli;
 /// <summary>A logger that writes one line of text per event.</summary>
 internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel least, string category) : ILogger
 {
+    private bool IsFramework => category.StartsWith("Microsoft.", StringComparison.Ordinal);
+
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
     // ASP.NET Core messages below warning level are useful only to the framework's developers.
-    public bool IsEnabled(LogLevel logLevel) =>
-        logLevel >= least
-        && (logLevel >= LogLevel.Warning || !category.StartsWith("Microsoft.", StringComparison.Ordinal));
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= least && (logLevel >= LogLevel.Warning || !IsFramework);
 
     public void Log<TState>(
         LogLevel logLevel,
@@ -24,11 +24,19 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
     {
         if (IsEnabled(logLevel))
         {
-            writer.WriteLine(Line(time.GetUtcNow(), logLevel, formatter(state, exception), exception));
+            // The framework's event IDs overlap with ours, and would lead to the wrong row of docs/reference/events.md.
+            int id = IsFramework ? 0 : eventId.Id;
+            writer.WriteLine(Line(time.GetUtcNow(), logLevel, formatter(state, exception), exception, id));
         }
     }
 
-    internal static string Line(DateTimeOffset now, LogLevel level, string message, Exception? exception)
+    internal static string Line(
+        DateTimeOffset now,
+        LogLevel level,
+        string message,
+        Exception? exception,
+        int eventId = 0
+    )
     {
         string word = level switch
         {
@@ -43,9 +51,10 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
             exception is null || message.Contains(exception.Message, StringComparison.Ordinal)
                 ? ""
                 : $" {exception.GetType().Name}: {exception.Message}";
+        string id = eventId == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"[{eventId}] ");
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'} {word} {Clean($"{message}{cause}")}"
+            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'} {word} {id}{Clean($"{message}{cause}")}"
         );
     }
 

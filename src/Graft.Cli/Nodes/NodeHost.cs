@@ -22,6 +22,9 @@ internal sealed class NodeHost : IAsyncDisposable
 
     internal string Id => _server.Node.Id.ToString();
 
+    /// <summary>The node's name, or else its ID.</summary>
+    internal string Name => _server.Node.Name ?? Id;
+
     /// <summary>Whether a member reported that this node was removed while offline.</summary>
     internal bool IsRemoved => _server.Node.Origin == NodeOrigin.Removed;
 

@@ -31,7 +31,7 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
             Listen = listen,
             WaitsForCluster = true,
             CollectsGarbage = true,
-            ConfigureNode = static node => node.JoinTimeout = JoinTimeout,
+            ConfigureNode = static node => (node.JoinTimeout, node.UsesDefaultName) = (JoinTimeout, true),
         };
 
     /// <summary>Decides whether a node without data bootstraps a cluster, and which nodes to contact first.</summary>

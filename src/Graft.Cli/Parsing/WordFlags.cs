@@ -39,9 +39,9 @@ internal static class WordFlags
                 continue;
             }
 
+            string? equivalent = isStart ? RqliteFlags.All.GetValueOrDefault(word) : null;
             string? fact =
-                isStart && RqliteFlags.All.TryGetValue(word, out string? equivalent)
-                    ? $"rqlite flag {flag}; graft equivalent: {equivalent}"
+                equivalent is not null ? $"rqlite flag {flag}; graft equivalent: {equivalent}"
                 : flag.StartsWith("--", StringComparison.Ordinal) ? null
                 : known.Contains($"--{word}") ? $"use two hyphens: --{word}"
                 : flag.StartsWith(Help, StringComparison.Ordinal)
@@ -51,7 +51,7 @@ internal static class WordFlags
             {
                 first ??= flag;
                 facts.Add(fact);
-                isOfRqlite |= fact.StartsWith("rqlite", StringComparison.Ordinal);
+                isOfRqlite |= equivalent is not null;
             }
         }
 

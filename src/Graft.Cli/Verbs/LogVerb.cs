@@ -265,7 +265,7 @@ internal static class LogVerb
                 await run.Terminal.ShowAsync(Describe(identity, verdict));
             }
 
-            return verdict.State == LogState.Sound && identity.Identity == "sound" ? 0 : (int)FailureCode.Findings;
+            return verdict.State == LogState.Sound && identity.IsIntact ? 0 : (int)FailureCode.Findings;
         });
     }
 
@@ -273,7 +273,7 @@ internal static class LogVerb
     {
         var checks = new Checks();
         checks.Add(
-            identity.Identity == "sound" ? CheckLevel.Ok : CheckLevel.Fail,
+            identity.IsIntact ? CheckLevel.Ok : CheckLevel.Fail,
             $"identity: {identity.Identity}; {identity.Node} of cluster {identity.Cluster}"
         );
         checks.Add(

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -7,6 +8,8 @@ namespace Graft.Cli;
 /// <summary><c>graft query</c>.</summary>
 internal static class QueryVerb
 {
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
+
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var input = new SqlInput();
@@ -130,13 +133,23 @@ internal static class QueryVerb
         {
             Failure error = FailureMap.OfSql(failure, statement.Sql, Outcome.None);
             throw new FailureException(
-                failure.Message.Contains("readonly database", StringComparison.Ordinal)
-                    ? error with
+                ResultCode.Primary(failure.Code) switch
+                {
+                    ResultCode.ReadOnly => error with
                     {
                         Facts = error.Facts.Add("graft query is read-only; use graft command to modify the database"),
                         Hints = ["graft command \"...\""],
-                    }
-                    : error
+                    },
+                    ResultCode.Error when await FindApplicationAsync(run, cancellation) is { } application => error with
+                    {
+                        Facts = error.Facts.Add(
+                            $"this cluster runs {application} under graft run, and graft query can't read that "
+                                + "application's databases"
+                        ),
+                        Hints = ["graft exec -- sqlite3 FILE"],
+                    },
+                    _ => error,
+                }
             );
         }
 
@@ -149,5 +162,30 @@ internal static class QueryVerb
             )
         );
         return 0;
+    }
+
+    // Returns the name of the graft run application, or null if the first node that responds runs none.
+    private static async Task<string?> FindApplicationAsync(Invocation run, CancellationToken cancellation)
+    {
+        foreach (NodeAddress seed in run.Seeds.Addresses)
+        {
+            try
+            {
+                NodeReport report = await NodeReport.QueryAsync(
+                    run,
+                    seed,
+                    ProbeTimeout,
+                    isMeasured: false,
+                    cancellation
+                );
+                return report.Vitals.Program is { Length: > 0 } program ? program : null;
+            }
+            catch (FailureException)
+            {
+                // The result only adds advice to an error, so try the next node.
+            }
+        }
+
+        return null;
     }
 }

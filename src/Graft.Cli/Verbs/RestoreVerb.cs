@@ -204,7 +204,7 @@ internal static class RestoreVerb
                     FailureCode.Refused,
                     isDatabase
                         ? $"'{path}' can't be read as a database"
-                        : $"'{path}' is neither a SQLite database nor a valid SQL dump; to load CSV, use graft import"
+                        : $"'{path}' is neither a SQLite database nor a valid SQL dump"
                 )
                 {
                     Facts =
@@ -217,6 +217,16 @@ internal static class RestoreVerb
                             ]
                             : [exception.Message],
                     Outcome = Outcome.NotApplied,
+                    Hints =
+                        !isDatabase
+                        && Path.GetExtension(path).ToUpperInvariant()
+                            is ".CSV"
+                                or ".TSV"
+                                or ".JSON"
+                                or ".JSONL"
+                                or ".NDJSON"
+                            ? [$"graft import {ShellWord.Of(path)}"]
+                            : [],
                 }
             );
         }

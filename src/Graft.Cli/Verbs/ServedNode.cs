@@ -82,7 +82,7 @@ internal static class ServedNode
                 {
                     Facts =
                     [
-                        $"{node.Id} is no longer a member of cluster {node.Cluster}",
+                        $"{node.Name} is no longer a member of cluster {node.Cluster}",
                         $"to rejoin as a new member, delete {data} and start the node again",
                     ],
                     Hints = [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
@@ -222,12 +222,13 @@ internal static class ServedNode
         }
     }
 
-    private static string Describe(NodeHost node) => $"{node.Address}  node {node.Id}  cluster {node.Cluster}";
+    private static string Describe(NodeHost node) => $"{node.Address}  node {node.Name}  cluster {node.Cluster}";
 
     private static string OfNode(string kind, NodeHost node) => JsonText.OfKind(kind, json =>
         {
             json.WriteString("address", node.Address.ToString());
             json.WriteString("id", node.Id);
+            json.WriteString("name", node.Name);
             json.WriteString("cluster", node.Cluster);
         });
 

@@ -67,7 +67,7 @@ internal static class StartVerb
     );
     private static readonly Option<string?> Name = new("--name")
     {
-        Description = "A name for the node, shown in graft status and other output",
+        Description = "A name for the node, shown in graft status and other output (default node-XXXXXX)",
         HelpName = "name",
     };
     private static readonly Option<bool> AllowAnonymous = new("--allow-anonymous")

@@ -362,7 +362,7 @@ internal sealed class PageStore : IDisposable
         {
             flush();
         }
-        catch (DiskException exception) when (exception.Operation.Contains("flush", StringComparison.OrdinalIgnoreCase))
+        catch (DiskException exception) when (exception.IsFlush)
         {
             DiscardState();
             throw;

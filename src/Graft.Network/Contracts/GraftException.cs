@@ -13,4 +13,9 @@ public abstract class GraftException : Exception
     /// <param name="inner">The underlying exception.</param>
     protected GraftException(string message, Exception inner)
         : base(message, inner) { }
+
+    /// <summary>
+    /// The error of the last attempt, if the message is a summary of several attempts followed by that error.
+    /// </summary>
+    internal string? LastError { get; init; }
 }

@@ -309,6 +309,7 @@ internal sealed class Acceptor
                 new NetworkEvent(NetworkEventKind.HelloRefused, connection.RemoteName, hello?.Node, refusal.ToString())
                 {
                     Hello = hello,
+                    IsRoutine = refusal.IsRoutine,
                 }
             );
             await Dialer.WriteFrameAsync(

@@ -48,11 +48,13 @@ internal static class Dialer
             cancellation.ThrowIfCancellationRequested();
             if (!hasResponse)
             {
-                throw new IOException(
-                    watch.HasExpired
-                        ? $"The handshake with {address} timed out after {helloTimeout.TotalSeconds:0.###} s."
-                        : $"{address} closed the connection during the hello. {reader.Error}".TrimEnd()
-                );
+                throw watch.HasExpired
+                    ? new IOException(
+                        $"The handshake with {address} timed out after {helloTimeout.TotalSeconds:0.###} s."
+                    )
+                    : new HandshakeClosedException(
+                        $"{address} closed the connection during the handshake. {reader.Error}".TrimEnd()
+                    );
             }
 
             Welcome welcome = ReadWelcome(address, hello, reader);
@@ -65,7 +67,10 @@ internal static class Dialer
         {
             // The connection was aborted during a write.
             cancellation.ThrowIfCancellationRequested();
-            throw new IOException($"The connection to {address} was lost during the hello.", exception);
+            throw new HandshakeClosedException(
+                $"The connection to {address} was lost during the handshake.",
+                exception
+            );
         }
         finally
         {

@@ -13,5 +13,8 @@ public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, stri
     /// <summary>Whether the refusal is transient, so the same handshake may succeed later.</summary>
     public bool IsPassing => Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady;
 
+    /// <summary>Whether the refusal is expected while a node starts or stops.</summary>
+    internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady;
+
     public override string ToString() => $"{Code}: {Text}";
 }

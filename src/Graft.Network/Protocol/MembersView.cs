@@ -144,4 +144,8 @@ public sealed record MembersView(
                 SnapshotTotal = (long)total,
             };
     }
+
+    /// <summary>Replaces the members' IDs in a message with their names.</summary>
+    internal string WithNames(string text) =>
+        NodeIdText.Replace(text, Members.Select(static member => (member.Node, member.Name)));
 }

@@ -298,5 +298,5 @@ public sealed class Roster
     }
 
     private static UnknownOutcomeException Unreadable(string expected) =>
-        new($"The leader's response is not {expected} in a format that this version knows.", default);
+        new($"The leader's response is not {expected} in a format {StableText.UnknownFormat}.", default);
 }

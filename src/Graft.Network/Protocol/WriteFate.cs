@@ -68,7 +68,10 @@ public sealed class WriteFate(string nothing, bool mayBeDone = false)
                 Last.Reason == RejectReason.None ? RejectReason.NoLeader : Last.Reason,
                 text,
                 Last.Leader
-            );
+            )
+            {
+                LastError = Last.Text,
+            };
     }
 
     private RejectedException Refused() =>

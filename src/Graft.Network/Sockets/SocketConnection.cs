@@ -171,9 +171,10 @@ internal sealed class SocketConnection : IConnection
         catch (Exception exception)
         {
             await secure.DisposeAsync();
-            bool isPlain = firstByte is not null
-                ? await IsPlainAsync(firstByte)
-                : mayBePlain && _polled!.First is not (TlsHandshake or TlsAlert);
+            bool isPlain =
+                firstByte is not null ? await IsPlainAsync(firstByte)
+                : mayBePlain ? _polled!.First is not (TlsHandshake or TlsAlert)
+                : _dialed is not null && _polled?.First is not (null or TlsHandshake or TlsAlert);
             if (isPlain && exception is not OperationCanceledException)
             {
                 throw new NoTlsException($"{RemoteName} does not use TLS.", exception);

@@ -11,6 +11,9 @@ public readonly record struct NetworkEvent(NetworkEventKind Kind, string Remote,
 {
     /// <summary>The rejected handshake, if it could be parsed. The contents are not authenticated.</summary>
     public Hello? Hello { get; init; }
+
+    /// <summary>Whether the event is expected while a node starts or stops.</summary>
+    internal bool IsRoutine { get; init; }
 }
 
 /// <summary>The kind of a <see cref="NetworkEvent"/>.</summary>

@@ -353,6 +353,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         {
             SupervisorLogLevel.Error => Microsoft.Extensions.Logging.LogLevel.Error,
             SupervisorLogLevel.Warning => Microsoft.Extensions.Logging.LogLevel.Warning,
+            SupervisorLogLevel.Debug => Microsoft.Extensions.Logging.LogLevel.Debug,
             _ => Microsoft.Extensions.Logging.LogLevel.Information,
         };
 }

@@ -317,7 +317,7 @@ internal sealed class AdministrationApi(
     {
         string? id = JsonTree.ReadOnlyText(body, "id");
         return id is null
-            ? throw new RequestRefusedException("the request body must be {\"id\":\"<node ID or address>\"}")
+            ? throw new RequestRefusedException("the request body must be {\"id\":\"<node ID, name or address>\"}")
             : cluster.Parse(await cluster.Group.StatusAsync(), id)
                 ?? throw new RequestRefusedException(
                     prefix.Length > 0 ? StatusCodes.Status500InternalServerError : StatusCodes.Status400BadRequest,

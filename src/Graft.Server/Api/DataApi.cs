@@ -391,7 +391,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         {
             statements = await ReadStatementsAsync(exchange, mayBeText: true);
         }
-        catch (RequestRefusedException exception) when (waits && exception.Message == "no statements")
+        catch (RequestRefusedException exception) when (waits && exception.IsEmptyRequest)
         {
             // An empty request completes once all earlier queued writes have.
         }

@@ -284,7 +284,8 @@ internal sealed class FileApi(
         {
             throw new RejectedException(
                 RejectReason.DiskFull,
-                $"Not enough disk space on {cluster.Node.Id} to buffer the upload for replication. "
+                $"Not enough disk space on {cluster.Node.Name ?? cluster.Node.Id.ToString()} "
+                    + $"to buffer the upload for replication. "
                     + "Nothing was loaded. Free disk space, or send the upload to another node."
             );
         }

@@ -29,7 +29,8 @@ internal sealed class LeaderApi(ClusterView cluster)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"Failed to transfer leadership to {result.Target}: {result.Outcome}. Retry, or specify another voter."
+                $"Failed to transfer leadership to {cluster.Names.In(result.Target.ToString())}: "
+                    + $"{result.Outcome}. Retry, or specify another voter."
             );
         }
 
@@ -56,7 +57,7 @@ internal sealed class LeaderApi(ClusterView cluster)
             ["leader"] = view.Leader.ToString(),
             ["to"] = successor?.Node.ToString(),
             ["lag"] = successor?.Lag,
-            ["why_not"] = reason,
+            ["why_not"] = reason is null ? null : view.WithNames(reason),
         };
     }
 
@@ -77,8 +78,10 @@ internal sealed class LeaderApi(ClusterView cluster)
 
         string? to = JsonTree.ReadOnlyText(body, "to");
         return to is null
-            ? throw new RequestRefusedException("the request body must be empty or {\"to\":\"<node ID or address>\"}")
+            ? throw new RequestRefusedException(
+                "the request body must be empty or {\"to\":\"<node ID, name or address>\"}"
+            )
             : cluster.Parse(await cluster.Group.StatusAsync(), to)
-                ?? throw new RequestRefusedException($"'{to}' is not a node ID or the address of a member");
+                ?? throw new RequestRefusedException($"'{to}' is not the ID, name or address of a member");
     }
 }

@@ -131,7 +131,7 @@ internal sealed class MembersApi(ClusterView cluster)
 
     private NodeId ReadNode(GroupStatus status, string text) =>
         cluster.Parse(status, text)
-        ?? throw new RequestRefusedException($"'{text}' is not a node ID or the address of a member");
+        ?? throw new RequestRefusedException($"'{text}' is not the ID, name or address of a member");
 
     private static MembershipChange With(MembershipChange change, string verb, NodeId node) =>
         verb switch

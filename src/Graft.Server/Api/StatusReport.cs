@@ -43,7 +43,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             },
             ["node"] = new JsonObject
             {
-                ["name"] = cluster.Options.Name ?? cluster.Node.Id.ToString(),
+                ["name"] = cluster.Node.Name ?? cluster.Node.Id.ToString(),
                 ["start_time"] = _began.ToString("O", CultureInfo.InvariantCulture),
                 ["current_time"] = now.ToString("O", CultureInfo.InvariantCulture),
                 ["uptime"] = Text(now - _began),

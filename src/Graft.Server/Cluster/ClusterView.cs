@@ -32,6 +32,8 @@ internal sealed class ClusterView
 
     internal ServerOptions Options { get; }
 
+    internal NodeNameTable Names => Node.Runtime.Names;
+
     /// <summary>Connects to other nodes using this node's certificates.</summary>
     internal INetwork Network { get; init; } = new SocketNetwork();
 
@@ -122,39 +124,39 @@ internal sealed class ClusterView
     internal Task<IReadOnlyList<MemberReport>> QueryMembersAsync(CancellationToken cancellation) =>
         Node.AskMembersAsync(Group.Id, QueryTimeout, cancellation);
 
-    /// <summary>Resolves a node id or a member's address to a node id.</summary>
-    /// <returns>The id, or null if the string is neither.</returns>
+    /// <summary>Resolves a node id, or a member's name or address, to a node id.</summary>
+    /// <returns>The id, or null if the string is none of these.</returns>
     /// <exception cref="RequestRefusedException">
-    /// Several members share the address, such as a lost node and the node that replaces it.
+    /// Several members share the name or address, such as a lost node and the node that replaces it.
     /// </exception>
     internal NodeId? Parse(GroupStatus status, string text)
     {
-        if (
-            ulong.TryParse(
-                text.StartsWith('n') ? text.AsSpan(1) : text,
-                NumberStyles.None,
-                CultureInfo.InvariantCulture,
-                out ulong id
-            )
-        )
+        ReadOnlySpan<char> digits = text.StartsWith('n') ? text.AsSpan(1) : text;
+        NodeId? id = ulong.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value)
+            ? new NodeId(value)
+            : null;
+        if (id is { } known && status.Membership.Contains(known))
         {
-            return new NodeId(id);
+            return id;
         }
 
+        // A name such as n1 also parses as an ID, so names take precedence over the IDs of non-members.
         NodeId? found = null;
         foreach (Member member in status.Membership.Members)
         {
-            if (Find(status, member.Id)?.ToString() == text)
+            bool isName = Names.Find(member.Id) == text;
+            if (isName || Find(status, member.Id)?.ToString() == text)
             {
                 found = found is null
                     ? member.Id
                     : throw new RequestRefusedException(
-                        $"{text} is the address of both {found} and {member.Id}; specify the node ID instead"
+                        $"{text} is the {(isName ? "name" : "address")} of both {found} and {member.Id}; "
+                            + "specify the node ID instead"
                     );
             }
         }
 
-        return found;
+        return found ?? id;
     }
 
     /// <summary>

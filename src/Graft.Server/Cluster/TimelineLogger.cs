@@ -80,14 +80,11 @@ internal sealed partial class TimelineLogger(ILogger? logger, Timeline timeline)
         return null;
     }
 
-    // Removes the group id, since the server has only one group, and expands "t7" to "term 7".
-    private static string Plain(string line)
-    {
-        string plain = OfGroup().Replace(line.Replace(" in g1, ", " in ", StringComparison.Ordinal), "");
-        return OfTerm().Replace(plain, "term ${number}");
-    }
+    // For display only. Removes the group ID with its preposition, since the server has only one group, and expands
+    // "t7" to "term 7".
+    internal static string Plain(string line) => OfTerm().Replace(OfGroup().Replace(line, ""), "term ${number}");
 
-    [GeneratedRegex(@"(,| of| for| to)? g1\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"(,| of| for| in| to)? g1\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex OfGroup();
 
     [GeneratedRegex(@"\bt(?<number>[0-9]+)\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]

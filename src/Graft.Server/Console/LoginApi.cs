@@ -156,7 +156,7 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
                     ["expires"] = TextOf(expires),
                     ["cluster"] = caller is null ? null : cluster.Node.Cluster.ToString(),
                     ["node"] = caller is null ? null : cluster.Node.Id.ToString(),
-                    ["node_name"] = caller is null ? null : cluster.Options.Name,
+                    ["node_name"] = caller is null ? null : cluster.Node.Name,
                     ["version"] = NodeHealthCollector.Version,
                 }
             )

@@ -57,9 +57,9 @@ internal sealed class NodeHealthCollector : IDisposable
         (TimeSpan window, long commits, TimeSpan? median, TimeSpan? slow) = _commits.Sum();
         var vitals = new NodeVitals
         {
-            Name = _cluster.Options.Name ?? _cluster.Node.Id.ToString(),
+            Name = _cluster.Node.Name ?? _cluster.Node.Id.ToString(),
             Version = Version,
-            Trouble = status.Halted?.Message ?? status.Divergence ?? "",
+            Trouble = status.WithNames(status.Halted?.Message ?? status.Divergence ?? ""),
             IsHalted = status.Halted is not null,
             Library = Database.Machine?.ExplainLibrary(_cluster.Group.Members) ?? "",
             TimeZone = Database.Machine?.TimeZone?.Name ?? "",

@@ -24,6 +24,7 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly Lazy<Route[]> _calls;
     private readonly ApiServices _services;
     private readonly HttpLogins _logins;
+    private readonly NodeNameTable _names;
     private readonly ConsolePage? _console;
 
     internal HttpApi(
@@ -41,6 +42,7 @@ internal sealed class HttpApi : IAsyncDisposable
         _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, gate.Closing);
         _routes = RouteTable.Create(_services, console, parts);
         _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(_services));
+        _names = cluster.Names;
     }
 
     /// <summary>All routes except the gRPC calls.</summary>
@@ -85,7 +87,7 @@ internal sealed class HttpApi : IAsyncDisposable
         }
         catch (Exception failure) when (Failures.IsKnown(failure) && !context.Response.HasStarted)
         {
-            await Failures.RespondAsync(context, failure);
+            await Failures.RespondAsync(context, failure, _names);
         }
         finally
         {
@@ -164,7 +166,10 @@ internal sealed class HttpApi : IAsyncDisposable
         else
         {
             context.Response.Headers.Allow = found.Allowed;
-            context.Response.StatusCode = StatusCodes.Status405MethodNotAllowed;
+            await exchange.RespondAsync(
+                StatusCodes.Status405MethodNotAllowed,
+                $"method {context.Request.Method} is not allowed for {path}; use {found.Allowed}"
+            );
         }
     }
 

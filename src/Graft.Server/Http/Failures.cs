@@ -76,7 +76,7 @@ internal static class Failures
     /// <summary>Marks the response of a timed-out write to show that the write may still take effect.</summary>
     internal static void SetUnknown(HttpContext context) => context.Response.Headers[Outcome] = Unknown;
 
-    internal static Task RespondAsync(HttpContext context, Exception failure)
+    internal static Task RespondAsync(HttpContext context, Exception failure, NodeNameTable names)
     {
         IHeaderDictionary headers = context.Response.Headers;
         if (failure is UnknownOutcomeException unknown)
@@ -99,7 +99,9 @@ internal static class Failures
 
         EndConnection(context);
         context.Response.StatusCode = StatusOf(failure);
-        return HttpText.WriteAsync(context, Text(failure));
+
+        // Other errors may quote the request, or list IDs for the client to choose from.
+        return HttpText.WriteAsync(context, failure is GraftException ? names.In(Text(failure)) : Text(failure));
     }
 
     /// <summary>Formats a write id as query parameters for <c>/api/v1/outcome</c>.</summary>

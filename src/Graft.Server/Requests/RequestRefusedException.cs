@@ -9,4 +9,7 @@ internal sealed class RequestRefusedException(int status, string message) : Exce
         : this(400, message) { }
 
     internal int Status => status;
+
+    /// <summary>Whether the body was a valid request without any statements.</summary>
+    internal bool IsEmptyRequest { get; init; }
 }

@@ -12,10 +12,14 @@ namespace Graft.Server;
 /// </summary>
 internal static class StatementParser
 {
-    private const string NotJson = "invalid JSON body";
-    private const string NotARequest = "invalid request";
+    // The errors begin with rqlite's text.
+    private const string InvalidJson = "invalid JSON body";
+    private const string Expected =
+        """: expected a JSON array of statements, such as ["SELECT 1"] or [["SELECT ?", 1]]""";
+    private const string NotJson = InvalidJson + Expected;
+    private const string NotARequest = "invalid request" + Expected;
     private const string ExpectedRows = "$expected_rows";
-    private const string NotUtf8 = NotJson + """: a string is not valid UTF-8; send it as {"$text":"<base64>"}""";
+    private const string NotUtf8 = InvalidJson + """: a string is not valid UTF-8; send it as {"$text":"<base64>"}""";
 
     /// <summary>Parses the statements.</summary>
     /// <param name="body">
@@ -38,7 +42,9 @@ internal static class StatementParser
                 throw new RequestRefusedException(NotJson);
             }
 
-            return statements.Count > 0 ? statements : throw new RequestRefusedException("no statements");
+            return statements.Count > 0
+                ? statements
+                : throw new RequestRefusedException("no statements") { IsEmptyRequest = true };
         }
         catch (JsonException)
         {

@@ -358,7 +358,7 @@ public sealed partial class NodeWorld
         catch (GraftException unknown) when (unknown is UnknownOutcomeException or SessionExpiredException)
         {
             unsettled.LastResponse = unknown.Message;
-            if (unknown.Message.Contains("has expired", StringComparison.Ordinal))
+            if (unknown is SessionExpiredException)
             {
                 Mark(NodeMark.SessionExpired);
             }

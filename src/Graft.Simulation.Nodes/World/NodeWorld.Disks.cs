@@ -188,14 +188,12 @@ public sealed partial class NodeWorld
         }
 
         bool isDiskHealthy = !node.IsCorrupted && node.Disk.Count(DiskFault.Fail) == 0;
-        string? damage = started.Notes.FirstOrDefault(static note =>
-            note.Contains("are lost here", StringComparison.Ordinal)
-        );
+        bool hasLostEntries = started.Runtime.IsSnapshotLost;
         _history.Require(
-            !isDiskHealthy || damage is null,
-            $"a node with a healthy disk must not lose entries: {node.Name} reports: {damage}"
+            !isDiskHealthy || !hasLostEntries,
+            $"a node with a healthy disk must not lose entries: {node.Name} reports: {string.Join(" ", started.Notes)}"
         );
-        if (damage is not null)
+        if (hasLostEntries)
         {
             Mark(NodeMark.EntriesLost);
         }

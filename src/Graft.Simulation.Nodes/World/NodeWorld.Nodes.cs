@@ -190,7 +190,7 @@ public sealed partial class NodeWorld
         catch (IOException exception) when (!node.Disk.HasDied)
         {
             Trace(node.Name, $"failed to start: {exception.Message}");
-            if (_isCalm && node.Id is null && exception.Message.Contains("was refused", StringComparison.Ordinal))
+            if (_isCalm && node.Id is null && exception is JoinRejectedException)
             {
                 // The current membership can't accept this node, for example because there would be too many witnesses.
                 Retire(node, "was not allowed to join");
@@ -337,10 +337,7 @@ public sealed partial class NodeWorld
 
         // The node was killed so many times in a row that it never got past one slow entry. The node recovers
         // automatically by fetching another node's state.
-        if (
-            alarm.Message.Contains("Each time that it was applied the process ended", StringComparison.Ordinal)
-            && node.StartCount > 3
-        )
+        if (alarm.Reason == HaltReason.CrashLoop && node.StartCount > 3)
         {
             Trace(node.Name, $"stops applying after repeated crashes: {alarm.Message}");
             node.HasHeld = true;
@@ -348,10 +345,7 @@ public sealed partial class NodeWorld
         }
 
         // The node was killed again before the fetched state arrived.
-        if (
-            node.HasHeld
-            && alarm.Message.Contains("was found to be wrong before this node was started", StringComparison.Ordinal)
-        )
+        if (node.HasHeld && alarm.Reason == HaltReason.DivergedBeforeStart)
         {
             Trace(node.Name, $"still waits for another node's state: {alarm.Message}");
             return;

@@ -47,7 +47,7 @@ public static class SqlParts
             if (
                 SqlWire
                     .DecodeAnswer(sent.Answer)
-                    .Refusal?.Message.StartsWith("Expected a command of a kind", StringComparison.Ordinal) == true
+                    .Refusal?.Message.StartsWith(SqlCommandCodec.UnknownKind, StringComparison.Ordinal) == true
             )
             {
                 throw new RejectedException(

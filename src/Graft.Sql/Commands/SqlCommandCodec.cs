@@ -5,6 +5,12 @@ namespace Graft.Sqlite;
 /// <summary>Encodes and decodes commands (docs/internals/sqlite.md, section 4).</summary>
 internal static class SqlCommandCodec
 {
+    /// <summary>
+    /// Begins the error for an unknown command kind. The text is a replicated result of the frozen rule sets, whose
+    /// result code doesn't distinguish this error from others.
+    /// </summary>
+    internal const string UnknownKind = "Expected a command of a kind";
+
     private const long UnitsMax = long.MaxValue / SqlFormat.StepsPerUnit;
 
     /// <summary>
@@ -178,8 +184,7 @@ internal static class SqlCommandCodec
         if (kind < (byte)SqlCommandKind.Statements || kind > (byte)last)
         {
             throw new SqlFormatException(
-                $"Expected a command of a kind from {(byte)SqlCommandKind.Statements} to {(byte)last}, "
-                    + $"found kind {kind}.",
+                $"{UnknownKind} from {(byte)SqlCommandKind.Statements} to {(byte)last}, " + $"found kind {kind}.",
                 isUnknown: true
             );
         }

@@ -256,7 +256,10 @@ public static class SqlWire
     }
 
     /// <summary>Describes a command for display in a log, as SQL text where possible. Accepts any bytes.</summary>
-    public static string Describe(ReadOnlyMemory<byte> command)
+    public static string Describe(ReadOnlyMemory<byte> command) => Describe(command, includeUser: true);
+
+    /// <summary>Describes a command, optionally without the user whose permissions apply.</summary>
+    internal static string Describe(ReadOnlyMemory<byte> command, bool includeUser)
     {
         command = CommandSender.Strip(command);
         try
@@ -267,14 +270,14 @@ public static class SqlWire
                     "; ",
                     request.Statements.Select(static statement => statement.Sql.Trim().TrimEnd(';'))
                 );
-                return request.User is { } user ? $"{sql} (as {user})" : sql;
+                return includeUser && request.User is { } user ? $"{sql} (as {user})" : sql;
             }
 
             return SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body) switch
             {
                 SqlCommandKind.Transaction => DescribeTransaction(body),
                 SqlCommandKind.As when SqlCommandCodec.ReadOwnKind(command, out body) == SqlCommandKind.Transaction =>
-                    $"{DescribeTransaction(body)} (as an account)",
+                    DescribeTransaction(body) + (includeUser ? " (as an account)" : ""),
                 SqlCommandKind.LoadBegin => "begin upload of a database or SQL script",
                 SqlCommandKind.LoadPiece => "upload chunk",
                 SqlCommandKind.LoadRun => "run uploaded SQL script",

@@ -5,4 +5,8 @@ namespace Graft.Sqlite;
 /// remedy.
 /// </summary>
 /// <param name="message">The error message.</param>
-public sealed class SqliteLibraryException(string message) : Exception(message);
+public sealed class SqliteLibraryException(string message) : Exception(message)
+{
+    /// <summary>The description of the engine that the cluster requires, if this node lacks that engine.</summary>
+    internal string? RequiredEngine { get; init; }
+}

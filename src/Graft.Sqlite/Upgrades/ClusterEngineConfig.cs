@@ -275,6 +275,9 @@ internal sealed class ClusterEngineConfig(Engines engines)
                     + "switched while this node lacked the previous library,"
                     + " and this node needs a fresh copy of the data: remove it from the cluster, empty its data "
                     + "directory, and start it as a new member."
-        );
+        )
+        {
+            RequiredEngine = needed.Description,
+        };
     }
 }

@@ -3,6 +3,9 @@ namespace Graft.Storage;
 /// <summary>Thrown when a call to an <see cref="IDisk"/> fails.</summary>
 public sealed class DiskException : Exception
 {
+    /// <summary>Begins the <see cref="Operation"/> of every failed fsync, as in "flush directory".</summary>
+    internal const string FlushOperation = "flush";
+
     /// <summary>Creates the exception, and builds its message from the arguments.</summary>
     /// <param name="error">The kind of failure.</param>
     /// <param name="operation">The operation that failed, such as "flush" or "open".</param>
@@ -37,4 +40,7 @@ public sealed class DiskException : Exception
         ArgumentNullException.ThrowIfNull(failure);
         return SystemCalls.Current.Classify(failure.HResult & 0xFFFF);
     }
+
+    /// <summary>Whether an fsync of a file or directory failed, so that the contents on disk are unknown.</summary>
+    internal bool IsFlush => Operation.StartsWith(FlushOperation, StringComparison.Ordinal);
 }

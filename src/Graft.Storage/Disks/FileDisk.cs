@@ -229,14 +229,14 @@ public sealed class FileDisk : IDisk
             {
                 throw new DiskException(
                     DiskError.Failed,
-                    "flush",
+                    DiskException.FlushOperation,
                     directory,
                     $"the contents on disk are unknown after an earlier fsync failure. {earlier.Message}"
                 );
             }
         }
 
-        using SafeFileHandle handle = OpenHandle(path, SystemOpen.Directory, "flush", directory);
+        using SafeFileHandle handle = OpenHandle(path, SystemOpen.Directory, DiskException.FlushOperation, directory);
         SystemResult flushed;
         do
         {
@@ -245,7 +245,12 @@ public sealed class FileDisk : IDisk
 
         if (flushed.Failed && !(isAbove && _calls.HasNoFlush(flushed.Error)))
         {
-            DiskException failure = new(DiskError.Failed, "flush", directory, _calls.Describe(flushed.Error));
+            DiskException failure = new(
+                DiskError.Failed,
+                DiskException.FlushOperation,
+                directory,
+                _calls.Describe(flushed.Error)
+            );
             lock (_gate)
             {
                 _failedDirectories.TryAdd(path, failure);

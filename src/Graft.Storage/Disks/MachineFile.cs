@@ -114,7 +114,7 @@ internal sealed unsafe class MachineFile : IDiskFile
 
     public void BeginFlush(long offset, long length)
     {
-        ThrowIfFlushFailed("flush");
+        ThrowIfFlushFailed(DiskException.FlushOperation);
         _calls.BeginFlush(_handle, offset, length);
     }
 
@@ -123,7 +123,7 @@ internal sealed unsafe class MachineFile : IDiskFile
     // space won't restore the dropped data.
     public void Flush()
     {
-        ThrowIfFlushFailed("flush");
+        ThrowIfFlushFailed(DiskException.FlushOperation);
         SystemResult flushed;
         do
         {
@@ -132,7 +132,12 @@ internal sealed unsafe class MachineFile : IDiskFile
 
         if (flushed.Failed)
         {
-            _failedFlush = new DiskException(DiskError.Failed, "flush", _path, _calls.Describe(flushed.Error));
+            _failedFlush = new DiskException(
+                DiskError.Failed,
+                DiskException.FlushOperation,
+                _path,
+                _calls.Describe(flushed.Error)
+            );
             throw _failedFlush;
         }
     }

@@ -132,7 +132,7 @@ public sealed class MemoryDisk : IDisk
     {
         lock (_lock)
         {
-            RequireDirectory(directory, "flush", directory);
+            RequireDirectory(directory, DiskException.FlushOperation, directory);
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class MemoryFile(string path, MemoryContent content, bool isWrit
         }
     }
 
-    public void Flush() => RequireWritable("flush");
+    public void Flush() => RequireWritable(DiskException.FlushOperation);
 
     public void SetLength(long length)
     {

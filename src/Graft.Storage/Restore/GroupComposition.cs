@@ -10,6 +10,7 @@ internal sealed class GroupComposition
     private readonly List<string> _notes;
     private readonly List<TermRun> _runs;
     private readonly List<(LogIndex Index, Membership Membership)> _memberships = [];
+    private bool _isSnapshotLost;
     private HardState _hardState;
     private Snapshot? _snapshot;
     private EntryId _start;
@@ -58,7 +59,7 @@ internal sealed class GroupComposition
             MembershipAtStart = _membershipAtStart,
             Lost = _lost,
         };
-        return new GroupRestore(state, FirstWrite(), [.. _notes]);
+        return new GroupRestore(state, FirstWrite(), [.. _notes]) { IsSnapshotLost = _isSnapshotLost };
     }
 
     // Recovery should never produce a discontinuous log. This is the last check before the core, which would reject the
@@ -123,8 +124,9 @@ internal sealed class GroupComposition
                             ? "no valid snapshot covers the earlier entries"
                             : $"the newest valid snapshot ends at {_snapshot.Last}"
                     )
-                    + $". Entries up to {_found.Last} are lost here and must be recovered from the leader."
+                    + $". Entries up to {_found.Last} are missing on this node and must be recovered from the leader."
             );
+            _isSnapshotLost = true;
             ResetTo(_snapshot);
             MarkLost();
         }

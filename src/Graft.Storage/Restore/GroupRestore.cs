@@ -58,4 +58,7 @@ public sealed record GroupRestore(RestoredState State, LogWrite? First, Immutabl
         var composing = new GroupComposition(id, group, snapshot, notes);
         return composing.Run();
     }
+
+    /// <summary>Whether the log was discarded because no valid snapshot covers the entries before it.</summary>
+    internal bool IsSnapshotLost { get; init; }
 }

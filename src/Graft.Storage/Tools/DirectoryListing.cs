@@ -23,6 +23,9 @@ public sealed record DirectoryListing(
     string? Holder
 )
 {
+    /// <summary>The <see cref="Identity"/> of an intact file. Also a JSON value of <c>graft log verify</c>.</summary>
+    internal const string Intact = "sound";
+
     /// <summary>
     /// The I/O error that prevented reading the identity, or null if there was none or the other copy is valid. A retry
     /// may succeed.
@@ -34,4 +37,7 @@ public sealed record DirectoryListing(
     /// it protects against forged records.
     /// </summary>
     internal ulong? Salt { get; init; }
+
+    /// <summary>Whether both copies of the identity are intact.</summary>
+    internal bool IsIntact => Identity == Intact;
 }

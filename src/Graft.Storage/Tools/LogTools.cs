@@ -77,7 +77,7 @@ public static class LogTools
             new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(newest.AsSpan(24))),
             BinaryPrimitives.ReadUInt32LittleEndian(newest.AsSpan(12)),
             BinaryPrimitives.ReadUInt64LittleEndian(newest.AsSpan(40)),
-            slots.Count == 2 ? "sound" : "damaged in one of two copies",
+            slots.Count == 2 ? DirectoryListing.Intact : "damaged in one of two copies",
             holder
         )
         {

@@ -47,4 +47,5 @@ internal enum LogLevel : byte
     Information = 0,
     Warning = 1,
     Error = 2,
+    Debug = 3,
 }

@@ -47,6 +47,9 @@ public sealed class ApplyHaltedException : GraftException
     /// </summary>
     public LogIndex Index { get; }
 
+    /// <summary>The reason for the halt.</summary>
+    internal HaltReason Reason { get; init; }
+
     /// <summary>
     /// The first entry at which the state machine may have failed. The range ends at <see cref="LastSuspect"/>.
     /// </summary>

@@ -10,7 +10,7 @@ public sealed class OutdatedDirectoryException : GraftException
 {
     internal OutdatedDirectoryException(NodeId by, string details)
         : base(
-            $"The data directory of this node is older than what {by} has already seen from this node. {details} "
+            $"The data directory of this node is outdated: {by} has already seen a newer state of this node. {details} "
                 + "Either an old copy of the directory was restored, a copy is running alongside the original, or "
                 + "the disk has lost fsynced data. The node has forgotten votes and acknowledgments, and could undo "
                 + "committed writes. Empty the directory and add the node as a new member. Keep the directory only "

@@ -450,10 +450,12 @@ internal sealed class ApplyPipeline
     internal void Resume() => (Halted, IsHolding, RebuildsThrough) = (null, false, LogIndex.Zero);
 
     /// <summary>Suspends applying and queries until another node's snapshot has replaced the state.</summary>
-    internal void Suspend(string reason)
+    internal void Suspend(HaltReason reason, string message)
     {
         IsRestoring = true;
-        _applier.Submit(new SuspendRequest(new ApplyHaltedException(_settings.Group, Submitted.Next, reason)));
+        _applier.Submit(
+            new SuspendRequest(new ApplyHaltedException(_settings.Group, Submitted.Next, message) { Reason = reason })
+        );
     }
 
     /// <summary>Marks the entries up to the given index as submitted, without applying them.</summary>

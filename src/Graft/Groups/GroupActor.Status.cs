@@ -41,6 +41,7 @@ internal sealed partial class GroupActor
             Applied = isAlive ? _apply.Applied : view.Applied,
             Raft = raft,
             Ended = _inbox.WhyClosed,
+            Names = _services.Names,
             Peers = DescribePeers(raft?.Membership ?? view.Membership, isAlive, now),
             Disk = new DiskStatus(
                 IsDiskFull,

@@ -28,6 +28,9 @@ internal sealed record GroupServices
     /// <summary>Writes events to the host's logger. Null if no logger is configured.</summary>
     internal NodeEvents? Events { get; init; }
 
+    /// <summary>The names of the nodes, for messages.</summary>
+    internal NodeNameTable? Names { get; init; }
+
     internal required SnapshotStore Snapshots { get; init; }
 
     /// <summary>The queue for short, latency-sensitive disk work: reading old entries and opening snapshots.</summary>

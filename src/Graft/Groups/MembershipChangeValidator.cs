@@ -47,9 +47,14 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             Why =
                 refusal == MembershipRefusal.None
                     ? ""
-                    : $"The membership change \"{request.Change}\" (current members: "
-                        + $"{view.Membership}) was refused: {Explain(refusal, next)}.",
-            Warnings = refusal == MembershipRefusal.None ? [.. _warnings] : [],
+                    : view.WithNames(
+                        $"The membership change \"{request.Change}\" (current members: "
+                            + $"{view.Membership}) was rejected: {Explain(refusal, next)}."
+                    ),
+            Warnings =
+                refusal == MembershipRefusal.None
+                    ? [.. _warnings.Select(warning => warning with { Text = view.WithNames(warning.Text) })]
+                    : [],
         };
     }
 
@@ -292,7 +297,7 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
             MembershipRefusal.AlreadyMember =>
                 $"{FindNodeName(edit => IsAdded(edit.Node) && view.Membership.Contains(edit.Node))} is already a "
                     + "member; promote or demote it instead",
-            MembershipRefusal.NotMember => $"{NonMemberName()} is no member",
+            MembershipRefusal.NotMember => $"{NonMemberName()} is not a member",
             MembershipRefusal.NotLearner =>
                 $"{FindNodeName(edit => edit.Verb == MembershipVerb.Promote && view.Membership.IsVoter(edit.Node))} "
                     + "is already a voter; only a learner can be promoted",

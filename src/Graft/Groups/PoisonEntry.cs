@@ -176,14 +176,18 @@ internal sealed class PoisonEntry
             new ApplyHaltedException(
                 _id,
                 _heldBack.Index,
-                $"Each time that it was applied the process ended ({ApplyCrashMarker.CrashesMax} times in a row), "
+                $"The process crashed on every attempt to apply this entry ({ApplyCrashMarker.CrashesMax} "
+                    + "times in a row), "
                     + "so the entry will not be retried. The node still votes, and serves local reads and backups "
                     + $"from the state before the entry. Run 'graft log show {_heldBack.Index}' to inspect the "
                     + "entry. To retry the entry, start a different version of the application or state machine, "
                     + $"or stop the node and delete the file '{ApplyCrashMarker.PathOf(_id)}' in its data "
                     + $"directory. If no version can apply the entry, run 'graft log skip {_heldBack.Index}' to "
                     + "skip it on all nodes. See 'graft help crash-loop'."
-            ),
+            )
+            {
+                Reason = HaltReason.CrashLoop,
+            },
             now,
             isHolding: true
         );

@@ -130,7 +130,7 @@ internal sealed class StateComparison(
 
         if (verdict == DigestVerdict.OursIsWrong && apply.Halted is null && !apply.IsRestoring)
         {
-            repair.Replace(_digests.MajorityAt(report.Entry, core.Membership), divergence!);
+            repair.Replace(_digests.MajorityAt(report.Entry, core.Membership), HaltReason.Diverged, divergence!);
         }
 
         view.SetDivergence(divergence);

@@ -187,8 +187,13 @@ internal sealed class StateRepair
         if (_poison.ListOthersWithState() is { Count: > 0 } others)
         {
             _apply.SkipThrough(wrongUpTo);
-            string earlier = $"The state of {_id} was found to be wrong before this node was started. ";
-            Replace(others, _divergenceReason ?? $"{earlier}This node will fetch the state from another node.");
+            Replace(
+                others,
+                _divergenceReason is null ? HaltReason.DivergedBeforeStart : HaltReason.Other,
+                _divergenceReason
+                    ?? $"The state of {_id} had diverged before this node was restarted. "
+                        + "This node will fetch the state from another node."
+            );
         }
         else
         {
@@ -198,13 +203,13 @@ internal sealed class StateRepair
     }
 
     /// <summary>Replaces the state with that of one of the given nodes.</summary>
-    internal void Replace(IReadOnlyList<NodeId> sources, string reason)
+    internal void Replace(IReadOnlyList<NodeId> sources, HaltReason reason, string message)
     {
         _isDiverged = true;
         LogIndex wrongUpTo = _apply.Submitted;
         _wrongUpTo = wrongUpTo;
         _services.Lane.Post(() => _marker.Write(wrongUpTo));
-        _apply.Suspend(reason);
+        _apply.Suspend(reason, message);
         _group.FetchState(sources, wrongUpTo);
     }
 

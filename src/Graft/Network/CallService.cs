@@ -75,7 +75,7 @@ internal sealed class CallService(
                 _ => Failure(
                     ReplyStatus.Rejected,
                     RejectReason.Malformed,
-                    $"Unknown method {request.Method}; this node may be older than its caller."
+                    $"Unknown method {request.Method}; this node {StableText.UnknownMethod}."
                 ),
             };
         }
@@ -312,7 +312,7 @@ internal sealed class CallService(
         Failure(
             ReplyStatus.Rejected,
             RejectReason.Malformed,
-            $"The request body is not {expected} in a format that this version knows."
+            $"The request body is not {expected} in a format {StableText.UnknownFormat}."
         );
 
     private static CallReply Failure(ushort status, RejectReason reason, string text, NodeId? leader = null) =>

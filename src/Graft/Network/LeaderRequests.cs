@@ -63,7 +63,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 : MembersRequest.TryRead(body.Span)
                     ?? throw new RejectedException(
                         RejectReason.Malformed,
-                        "The request body is not a membership change in a format that this version knows."
+                        $"The request body is not a membership change in a format {StableText.UnknownFormat}."
                     );
         return forwarder.CallLeaderAsync(
             group,

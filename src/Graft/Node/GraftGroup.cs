@@ -553,7 +553,7 @@ public sealed class GraftGroup
         return TransferReply.TryRead(result.Answer.Span, out TransferResult transfer)
             ? transfer
             : throw new UnknownOutcomeException(
-                "The leader's response is not a leadership transfer result in a format that this version knows.",
+                $"The leader's response is not a leadership transfer result in a format {StableText.UnknownFormat}.",
                 default
             );
     }

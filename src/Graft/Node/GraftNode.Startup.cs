@@ -180,7 +180,10 @@ public sealed partial class GraftNode
             }
 
             NodeNetwork network = new(runtime, endpoint, seams.Network, random.Fork(), runtime.Fail, seams.Guard);
-            node = new GraftNode(runtime, network, options, seams);
+            string? defaultName = options.UsesDefaultName
+                ? DefaultName.Resolve(seams.Disk, runtime.Identity.Node, assign: isNewNode && options.Name is null)
+                : null;
+            node = new GraftNode(runtime, network, options, seams, defaultName);
             await node.RunAsync(machines, isNewNode, cancellation);
             return node;
         }

@@ -49,7 +49,13 @@ public sealed partial class GraftNode : IAsyncDisposable
     private Task? _stopped;
     private bool _isUp;
 
-    private GraftNode(NodeRuntime runtime, NodeNetwork network, NodeOptions options, NodeSeams seams)
+    private GraftNode(
+        NodeRuntime runtime,
+        NodeNetwork network,
+        NodeOptions options,
+        NodeSeams seams,
+        string? defaultName
+    )
     {
         (_runtime, _network, _options, _transport) = (runtime, network, options, seams.Network);
         _forwarder = new Forwarder(network.Endpoint, runtime.Identity.Node, runtime.Clock);
@@ -59,11 +65,12 @@ public sealed partial class GraftNode : IAsyncDisposable
             Writes = new WriteScheduler(seams.Turns),
         };
         CancellationToken stopping = _stopping.Token;
+        _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
         _reports = new MemberReports(runtime, network, options, _transport, seams.Vitals)
         {
             OnNotification = seams.Told,
+            OwnName = () => Name,
         };
-        _addresses = new NodeAddresses(runtime, network, options, _leaderRequests);
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
         _removals = new NodeRemovals(runtime, seams.Disk);
@@ -87,6 +94,9 @@ public sealed partial class GraftNode : IAsyncDisposable
     }
 
     internal NodeRuntime Runtime => _runtime;
+
+    /// <inheritdoc cref="NodeAddresses.Name"/>
+    internal string? Name => _addresses.Name;
 
     /// <summary>
     /// Gets the node's ID, which is generated randomly when the data directory is initialized and never changes.

@@ -25,6 +25,9 @@ internal sealed partial class Joining(
     // have been promoted or demoted before losing the log.
     private MemberRole? _priorRole;
 
+    // Whether the leader rejected the membership change in the last attempt.
+    private bool _isRejected;
+
     /// <summary>The delay between two attempts.</summary>
     internal required TimeSpan Pause { private get; init; }
 
@@ -131,9 +134,9 @@ internal sealed partial class Joining(
 
             if (clock.Now >= deadline)
             {
-                throw new IOException(
-                    $"{self} failed to join {group.Id} within {options.JoinTimeout.TotalSeconds:0} s. {progress}"
-                );
+                string message =
+                    $"{self} failed to join {group.Id} within {options.JoinTimeout.TotalSeconds:0} s. {progress}";
+                throw _isRejected ? new JoinRejectedException(message) : new IOException(message);
             }
 
             if (!isAdded)
@@ -225,6 +228,7 @@ internal sealed partial class Joining(
         CancellationToken cancellation
     )
     {
+        _isRejected = false;
         (GroupInfo? info, string progress) = await DescribeAsync(group, learned, cancellation);
         if (info is null)
         {
@@ -286,6 +290,7 @@ internal sealed partial class Joining(
     // would appear to hang for no reason.
     private string Refused(GroupId group, in FailureReply failure)
     {
+        _isRejected = failure.Members is not null;
         bool isLasting =
             failure.Members?.Refusal
             is MembershipRefusal.TooManyWitnesses

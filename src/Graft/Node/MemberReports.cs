@@ -104,6 +104,9 @@ internal sealed class MemberReports
         return ContextTasks.WhenAllAsync(queries);
     }
 
+    /// <summary>Returns this node's name, or null if the node has none.</summary>
+    internal required Func<string?> OwnName { get; init; }
+
     // The default health report, which shows the cluster's operators whether this node's state machines have halted or
     // diverged.
     private async ValueTask<NodeVitals> DescribeSelfAsync()
@@ -119,9 +122,9 @@ internal sealed class MemberReports
 
         return new NodeVitals
         {
-            Name = _options.Name ?? Self.ToString(),
+            Name = OwnName() ?? Self.ToString(),
             Version = typeof(GraftNode).Assembly.GetName().Version?.ToString(3) ?? "",
-            Trouble = trouble,
+            Trouble = _runtime.Names.In(trouble),
             IsHalted = isHalted,
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
             CertificateExpires = _transport.CertificateExpires,

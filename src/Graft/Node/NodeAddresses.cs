@@ -17,10 +17,14 @@ internal sealed class NodeAddresses(
     /// <summary>The address at which other nodes reach this one.</summary>
     internal NodeAddress Own => options.Advertised ?? network.Endpoint.ListenAddress;
 
-    /// <summary>
-    /// The string to record in the log for this node: the address, prefixed with the name if one is configured.
-    /// </summary>
-    internal string Announced => options.Name is { } name ? $"{name}@{Own}" : Own.ToString();
+    /// <summary>The name to announce if none is configured and the log has none either.</summary>
+    internal string? DefaultName { private get; init; }
+
+    /// <summary>This node's configured, recorded or default name. Null if the node has none.</summary>
+    internal string? Name => options.Name ?? runtime.Names.Find(Self) ?? DefaultName;
+
+    /// <summary>The string to record in the log for this node: the address, prefixed with the name if any.</summary>
+    internal string Announced => Name is { } name ? $"{name}@{Own}" : Own.ToString();
 
     private NodeId Self => runtime.Identity.Node;
 
@@ -29,10 +33,13 @@ internal sealed class NodeAddresses(
     /// </summary>
     internal void Learn(NodeId node, string text)
     {
+        runtime.Names.Learn(node, text);
         if (NodeAddress.TryParse(text, out NodeAddress address, out _))
         {
             network.Learn(node, address);
-            runtime.Events?.SetName(node, text);
+
+            // The leader records a joining node's address before the node announces its name.
+            runtime.Events?.SetName(node, node == Self && Name is { } name ? $"{name}@{address}" : text);
         }
         else if (
             text.Length == 0
@@ -112,8 +119,8 @@ internal sealed class NodeAddresses(
     private bool IsAnnounced(string recorded, bool isRepeated)
     {
         (string name, string address) = NodeAddress.Divide(recorded);
-        return isRepeated
-            ? address.Length > 0 && (options.Name is null || name.Length > 0)
-            : (options.Name is null ? address : recorded) == Announced;
+        bool lacksName = name.Length == 0 && (options.Name ?? DefaultName) is not null;
+        return !lacksName
+            && (isRepeated ? address.Length > 0 : address == Own.ToString() && (options.Name ?? name) == name);
     }
 }

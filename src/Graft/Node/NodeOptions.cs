@@ -35,6 +35,9 @@ public sealed class NodeOptions
     /// </summary>
     public string? Name { get; set; }
 
+    /// <summary>Whether a new node without a <see cref="Name"/> gets a <see cref="DefaultName"/>.</summary>
+    internal bool UsesDefaultName { get; set; }
+
     /// <summary>
     /// Gets or sets the maximum number of client connections. Further clients are refused as busy and try another node.
     /// Connections between nodes are not counted.

@@ -26,12 +26,12 @@ internal sealed partial class NodeRuntime
     }
 
     // Application code must never run inside a group's turn.
-    private void Alarm(GroupId group, GroupAlarmKind kind, string message, Exception? exception = null)
+    private void Alarm(GroupAlarm alarm, Exception? exception = null)
     {
-        Events?.Alarmed(kind, message, exception);
+        Events?.Alarmed(alarm.Kind, alarm.Message, exception);
         if (Alarmed is { } alarmed)
         {
-            Scheduler.Post(new AlarmWorkItem(alarmed, new GroupAlarm(group, kind, message), Events));
+            Scheduler.Post(new AlarmWorkItem(alarmed, alarm, Events));
         }
     }
 

@@ -88,6 +88,11 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <summary>Writes events to the host's logger. Null without a logger.</summary>
     internal NodeEvents? Events { get; private set; }
 
+    internal NodeNameTable Names { get; } = new();
+
+    /// <inheritdoc cref="GroupRestore.IsSnapshotLost"/>
+    internal bool IsSnapshotLost { get; private set; }
+
     internal BackgroundIoQueue Lane => _services!.Lane;
 
     internal QuiescedPeerMonitor? QuiescedPeers => _services?.Rest;
@@ -254,6 +259,7 @@ internal sealed partial class NodeRuntime : INodeFailure
             }
 
             _notes.AddRange(found.Notes);
+            IsSnapshotLost |= found.IsSnapshotLost;
             restored.Add(group.Id, found.State);
         }
 
@@ -271,6 +277,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         {
             Scheduler = Scheduler,
             Failure = this,
+            Names = Names,
             Clock = Clock,
             Deadlines = deadlines,
             Rest = new QuiescedPeerMonitor(Scheduler, this, Clock, deadlines, peers),
@@ -497,9 +504,13 @@ internal sealed partial class NodeRuntime : INodeFailure
     }
 
     void INodeFailure.ReportHalted(ApplyHaltedException why) =>
-        Alarm(why.Group, GroupAlarmKind.ApplyHalted, why.Message, why.InnerException);
+        Alarm(
+            new GroupAlarm(why.Group, GroupAlarmKind.ApplyHalted, why.Message) { Reason = why.Reason },
+            why.InnerException
+        );
 
-    void INodeFailure.ReportDivergence(GroupId group, string what) => Alarm(group, GroupAlarmKind.StatesDiffer, what);
+    void INodeFailure.ReportDivergence(GroupId group, string what) =>
+        Alarm(new GroupAlarm(group, GroupAlarmKind.StatesDiffer, what));
 
     void INodeFailure.ReportDamage(GroupId group, LogIndex first, LogIndex last) =>
         Fail(

@@ -149,5 +149,11 @@ public sealed record GroupStatus
     /// Returns a human-readable description of any problems and their remedies, most urgent first, and of the current
     /// leader. The wording may change.
     /// </summary>
-    public string Explain() => string.Join(" ", StatusExplanation.Of(this));
+    public string Explain() => WithNames(string.Join(" ", StatusExplanation.Of(this)));
+
+    /// <summary>The node names that this node knows, or null to show IDs.</summary>
+    internal NodeNameTable? Names { get; init; }
+
+    /// <summary>Replaces the node IDs in a message with names.</summary>
+    internal string WithNames(string text) => Names?.In(text) ?? text;
 }

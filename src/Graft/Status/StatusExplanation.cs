@@ -34,7 +34,7 @@ internal static class StatusExplanation
     }
 
     /// <summary>Explains to a waiting caller why the group has no leader.</summary>
-    internal static string OfLeaderless(GroupStatus status) => string.Join(" ", OfLeadership(status));
+    internal static string OfLeaderless(GroupStatus status) => status.WithNames(string.Join(" ", OfLeadership(status)));
 
     // If too few voters are reachable, report that first: the lost quorum is the cause, and the protocol's state is
     // only a symptom.
@@ -59,10 +59,8 @@ internal static class StatusExplanation
                 + $"{halted.Message}";
         }
 
-        if (
-            status.Divergence is { } divergence
-            && status.Halted?.Message.Contains(divergence, StringComparison.Ordinal) != true
-        )
+        // The message of a halt for divergence already describes the divergence.
+        if (status is { Divergence: { } divergence, Halted: not { Reason: HaltReason.Diverged } })
         {
             yield return divergence;
         }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text.RegularExpressions;
 using Graft.Consensus;
 using Graft.Network;
 using Microsoft.Extensions.Logging;
@@ -10,7 +9,7 @@ namespace Graft;
 /// A logger that replaces node IDs in messages with the node's name, or else the address. The structured fields keep
 /// the IDs, which are unambiguous.
 /// </summary>
-internal sealed partial class NamingLogger(ILogger logger) : ILogger
+internal sealed class NamingLogger(ILogger logger) : ILogger
 {
     private readonly ConcurrentDictionary<string, string> _names = [];
 
@@ -27,7 +26,7 @@ internal sealed partial class NamingLogger(ILogger logger) : ILogger
         Func<TState, Exception?, string> formatter
     ) =>
         logger.Log(logLevel, eventId, state, exception, (logState, logException) =>
-            Id().Replace(formatter(logState, logException), match => _names.GetValueOrDefault(match.Value, match.Value))
+            NodeIdText.Replace(formatter(logState, logException), _names.GetValueOrDefault)
         );
 
     /// <summary>Records a node's announced <c>name@host:port</c>.</summary>
@@ -51,7 +50,4 @@ internal sealed partial class NamingLogger(ILogger logger) : ILogger
             _names[node.ToString()] = displayName;
         }
     }
-
-    [GeneratedRegex(@"\bn[0-9]+\b", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
-    private static partial Regex Id();
 }

@@ -151,7 +151,11 @@ internal sealed partial class NodeEvents : Actor
 
     internal void LinkRefused(NodeId peer, HelloRefusal refusal)
     {
-        if (RateLimit(1303, peer: peer) is { } omitted)
+        if (refusal.IsRoutine)
+        {
+            ConnectionDeferred(peer.ToString(), refusal.ToString());
+        }
+        else if (RateLimit(1303, peer: peer) is { } omitted)
         {
             Write(logger =>
                 Log.LinkRefused(
@@ -170,6 +174,12 @@ internal sealed partial class NodeEvents : Actor
 
     internal void Happened(NetworkEvent networkEvent)
     {
+        if (networkEvent.IsRoutine)
+        {
+            ConnectionDeferred(networkEvent.Remote, networkEvent.Text);
+            return;
+        }
+
         // Rate-limit each kind separately, so that a load balancer's probes can't hide rejected connections. Limit per
         // peer only for failed links, whose peers we chose; in other events an unauthenticated client can claim any
         // node ID.
@@ -215,6 +225,14 @@ internal sealed partial class NodeEvents : Actor
         }
 
         _writing.Clear();
+    }
+
+    private void ConnectionDeferred(string remote, string reason)
+    {
+        if (RateLimit(1305) is { } omitted)
+        {
+            Write(logger => Log.ConnectionDeferred(logger, _node, remote, reason, Since(omitted)));
+        }
     }
 
     // Returns the number of events suppressed since the last one that was logged, or null if this one is suppressed
@@ -466,6 +484,19 @@ internal sealed partial class NodeEvents : Actor
             NetworkEventKind kind,
             string remote,
             string text,
+            string since
+        );
+
+        [LoggerMessage(
+            1305,
+            LogLevel.Debug,
+            "{Node}: no connection with {Remote} while a node is starting or stopping. {Reason}{Since}"
+        )]
+        internal static partial void ConnectionDeferred(
+            ILogger logger,
+            NodeId node,
+            string remote,
+            string reason,
             string since
         );
     }

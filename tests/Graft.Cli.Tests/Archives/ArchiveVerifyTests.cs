@@ -84,6 +84,6 @@ public sealed class ArchiveVerifyTests
 
         string version = await server.ReadAsync("SELECT sqlite_version()");
 
-        Assert.NotNull(ReleasedSqlite.FindRelease($"The cluster uses SQLite {version}, and so on"));
+        Assert.NotNull(ReleasedSqlite.FindRelease($"SQLite {version}, SQL rules 4"));
     }
 }

@@ -5,6 +5,9 @@ namespace Graft.Server.Tests;
 
 public sealed class StatementParserTests
 {
+    private const string Expected =
+        """: expected a JSON array of statements, such as ["SELECT 1"] or [["SELECT ?", 1]]""";
+
     [Fact]
     public void Plain_and_parameterized_statements_may_be_mixed()
     {
@@ -91,18 +94,18 @@ public sealed class StatementParserTests
         );
 
     [Theory]
-    [InlineData("", "invalid JSON body")]
-    [InlineData("[", "invalid JSON body")]
-    [InlineData("[\"SELECT 1\"", "invalid JSON body")]
-    [InlineData("[\"a\"] [\"b\"]", "invalid JSON body")]
-    [InlineData("garbage", "invalid JSON body")]
-    [InlineData("{\"a\":", "invalid JSON body")]
-    [InlineData("{}", "invalid request")]
-    [InlineData("\"SELECT 1\"", "invalid request")]
-    [InlineData("[1]", "invalid request")]
-    [InlineData("[null]", "invalid request")]
-    [InlineData("[[]]", "invalid request")]
-    [InlineData("[[1,2]]", "invalid request")]
+    [InlineData("", "invalid JSON body" + Expected)]
+    [InlineData("[", "invalid JSON body" + Expected)]
+    [InlineData("[\"SELECT 1\"", "invalid JSON body" + Expected)]
+    [InlineData("[\"a\"] [\"b\"]", "invalid JSON body" + Expected)]
+    [InlineData("garbage", "invalid JSON body" + Expected)]
+    [InlineData("{\"a\":", "invalid JSON body" + Expected)]
+    [InlineData("{}", "invalid request" + Expected)]
+    [InlineData("\"SELECT 1\"", "invalid request" + Expected)]
+    [InlineData("[1]", "invalid request" + Expected)]
+    [InlineData("[null]", "invalid request" + Expected)]
+    [InlineData("[[]]", "invalid request" + Expected)]
+    [InlineData("[[1,2]]", "invalid request" + Expected)]
     [InlineData("[]", "no statements")]
     [InlineData("[[\"…\",1e400]]", "invalid number 1e400")]
     public void Malformed_requests_get_rqlites_error_messages(string json, string error) =>

@@ -109,7 +109,11 @@ public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<Secu
         "400 the request body must be a JSON object"
     )]
     [InlineData("/api/v1/tokens", """{"\ud800":"root"}""", "400 the request body must be a JSON object")]
-    [InlineData("/leader", """{"id":"\ud800"}""", "400 the request body must be {\"id\":\"<node ID or address>\"}")]
+    [InlineData(
+        "/leader",
+        """{"id":"\ud800"}""",
+        "400 the request body must be {\"id\":\"<node ID, name or address>\"}"
+    )]
     [InlineData(
         "/api/v1/users",
         """{"name":"a","password":"short"}""",

@@ -7,6 +7,9 @@ namespace Graft.Server.Tests;
 
 public sealed class DataApiTests : IAsyncLifetime
 {
+    private const string Expected =
+        """: expected a JSON array of statements, such as ["SELECT 1"] or [["SELECT ?", 1]]""";
+
     private TestServer _server = null!;
 
     public async ValueTask InitializeAsync() => _server = await TestServer.StartAsync();
@@ -96,10 +99,10 @@ public sealed class DataApiTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("garbage", "400 invalid JSON body")]
-    [InlineData("", "400 invalid JSON body")]
+    [InlineData("garbage", "400 invalid JSON body" + Expected)]
+    [InlineData("", "400 invalid JSON body" + Expected)]
     [InlineData("[]", "400 no statements")]
-    [InlineData("{}", "400 invalid request")]
+    [InlineData("{}", "400 invalid request" + Expected)]
     public async Task A_body_that_is_no_request_is_refused(string body, string answer)
     {
         foreach (string path in (string[])["/db/execute", "/db/query", "/db/request", "/db/execute?queue"])

@@ -78,7 +78,12 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
             try
             {
                 (int code, string output) = await machine.TypeAsync(machine.Arguments, timeout.Token);
-                if (code == 0 || !output.Contains("is older than what", StringComparison.Ordinal))
+
+                // The exit code is the same for every refusal. Releases up to 0.2.0 use the second wording.
+                bool isOutdated =
+                    output.Contains("is outdated:", StringComparison.Ordinal)
+                    || output.Contains("is older than what", StringComparison.Ordinal);
+                if (code == 0 || !isOutdated)
                 {
                     findings.Add(
                         $"machine {machine.Number} should have rejected an old copy of its data as outdated, but "

@@ -1,0 +1,36 @@
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>
+/// Recognizes the errors for which nodes send no distinct code. The CLI works with released nodes, so the text is the
+/// only signal. Each fragment is frozen where the message is created.
+/// </summary>
+internal static class NodeErrorText
+{
+    /// <summary>
+    /// Whether one side couldn't parse the other's message. Nodes use the same reason for requests that they refuse,
+    /// such as a leadership transfer to a node that is down.
+    /// </summary>
+    internal static bool IsNotUnderstood(RejectedException rejected) =>
+        rejected.Reason == RejectReason.Malformed
+        && (
+            rejected.Message.Contains(StableText.UnknownFormat, StringComparison.Ordinal)
+            || rejected.Message.Contains(StableText.UnknownMethod, StringComparison.Ordinal)
+        );
+
+    /// <summary>
+    /// Whether a node is waiting for a cluster to be bootstrapped. A member that is starting sends the same code.
+    /// </summary>
+    internal static bool IsWaitingForCluster(IOException failure) =>
+        failure is HelloRefusedException { Refusal: { Code: RefusalCode.NotReady, Text: WaitingCall.Refusal } };
+
+    /// <summary>
+    /// Whether the user lacks a permission. The text is a replicated result of the frozen rule sets, which use
+    /// SQLITE_AUTH for other errors too, and not for all of these. A trigger's RAISE may contain any text.
+    /// </summary>
+    internal static bool IsMissingPermission(SqlFailure failure) =>
+        ResultCode.Primary(failure.Code) != ResultCode.Constraint
+        && failure.Message.Contains(" lacks the permission", StringComparison.Ordinal);
+}

@@ -1,0 +1,66 @@
+using System.Text.RegularExpressions;
+
+namespace Graft.Architecture.Tests;
+
+/// <summary>
+/// Checks that control flow uses typed reasons instead of message text, so that messages can be reworded safely.
+/// </summary>
+public sealed partial class MessageTextTests
+{
+    // The files that may inspect a message, each with the reason that no typed signal exists.
+    private static readonly Dictionary<string, string> Allowed = new(StringComparer.Ordinal)
+    {
+        ["src/Graft.Cli/Calls/NodeErrorText.cs"] = "released nodes send no other signal",
+        ["src/Graft.Cli/Failures/SqlExcerpt.cs"] = "SQLite's syntax error quotes the token",
+        ["src/Graft.Cli/Nodes/LineLogger.cs"] = "avoids printing the same text twice, whatever the wording",
+        ["src/Graft.Cli/Verbs/BenchVerb.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
+        ["src/Graft.Cli/Verbs/RestoreVerb.cs"] = "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
+        ["src/Graft.EntityFrameworkCore/GraftDatabaseCreator.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
+        ["src/Graft.Sql/Calls/SqlParts.cs"] = "the replicated result of a frozen rule set has no distinct code",
+        ["src/Graft.Sqlite/Failures/Refusals.cs"] = "SQLite reports some authorizer denials as SQLITE_ERROR",
+        ["src/Graft.Sqlite/Integrity/CorruptionCheck.cs"] =
+            "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
+    };
+
+    [Fact]
+    public void Only_the_listed_files_inspect_message_text()
+    {
+        string[] inspecting =
+        [
+            .. from file in Repository.Sources("src", ".cs")
+            where Inspection().IsMatch(File.ReadAllText(file))
+            select Repository.Relative(file),
+        ];
+
+        Repository.AssertNone(
+            inspecting.Except(Allowed.Keys).Select(static file => $"{file} inspects a message; use a typed reason")
+        );
+        Repository.AssertNone(
+            Allowed.Keys.Except(inspecting).Select(static file => $"{file} no longer inspects a message; unlist it")
+        );
+    }
+
+    [Theory]
+    [InlineData("""failed.Message.Contains("full", StringComparison.Ordinal)""", true)]
+    [InlineData("status.Halted?.Message\n    .StartsWith(prefix)", true)]
+    [InlineData("""exception.Message == "no statements" """, true)]
+    [InlineData("""failure is { Message: "no statements" }""", true)]
+    [InlineData("""message.Split(". ")[0]""", true)]
+    [InlineData("Pattern().IsMatch(failure.Message)", true)]
+    [InlineData("failed.Message.TrimEnd('.')", false)]
+    [InlineData("_lastError != exception.Message", false)]
+    public void The_check_recognizes_inspections(string code, bool expected) =>
+        Assert.Equal(expected, Inspection().IsMatch(code));
+
+    [GeneratedRegex(
+        """
+            \b[Mm]essage[!?]?\s*\.(Contains|StartsWith|EndsWith|IndexOf|LastIndexOf|Split|Equals)\(
+            | \b[Mm]essage\s+(==|!=|is|is\s+not)\s+"[^"]
+            | \{\s*Message:\s*"[^"]
+            | Match\([\w.?!]*\b[Mm]essage\b
+            """,
+        RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace,
+        matchTimeoutMilliseconds: 10_000
+    )]
+    private static partial Regex Inspection();
+}
