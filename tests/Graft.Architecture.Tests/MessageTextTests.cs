@@ -17,9 +17,12 @@ public sealed partial class MessageTextTests
         ["src/Graft.Cli/Verbs/RestoreVerb.cs"] = "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
         ["src/Graft.EntityFrameworkCore/GraftDatabaseCreator.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
         ["src/Graft.Sql/Calls/SqlParts.cs"] = "the replicated result of a frozen rule set has no distinct code",
+        ["src/Graft.Sqlite/Applying/EntryExecutor.Ending.cs"] = "SQLite reports a misplaced VACUUM as SQLITE_ERROR",
+        ["src/Graft.Sqlite/Applying/EntryExecutor.Opened.cs"] = "redacts the names in constraint errors of SQLite",
         ["src/Graft.Sqlite/Failures/Refusals.cs"] = "SQLite reports some authorizer denials as SQLITE_ERROR",
         ["src/Graft.Sqlite/Integrity/CorruptionCheck.cs"] =
             "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
+        ["src/Graft.Sqlite/Transactions/ConflictTable.cs"] = "only the replicated result names the table",
     };
 
     [Fact]
