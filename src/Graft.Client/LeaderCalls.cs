@@ -73,7 +73,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
                 continue;
             }
 
-            NodeLine line = route.Line;
+            NodeChannel line = route.Line;
             WriteAttempt attempt = await WriteAttempt.OfAsync(
                 line.Name,
                 line.CallAsync(
@@ -161,9 +161,9 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         await Task.Yield();
         GroupInfo? best = null;
         LeaderRoute? indirectRoute = null;
-        NodeLine? leaderless = null;
+        NodeChannel? leaderless = null;
         List<string> errors = [];
-        foreach (NodeLine line in nodes.Candidates())
+        foreach (NodeChannel line in nodes.Candidates())
         {
             (GroupInfo? response, string error) = await DescribeAsync(line);
             if (response is not { } info)
@@ -217,7 +217,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         return new Discovery(best, indirectRoute);
     }
 
-    private async ValueTask<(RejectReason Lack, string Why)> QueryReasonAsync(NodeLine line)
+    private async ValueTask<(RejectReason Lack, string Why)> QueryReasonAsync(NodeChannel line)
     {
         string unknown = $"{line.Name} has no known leader for group {options.Group}.";
         try
@@ -240,7 +240,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         }
     }
 
-    private async ValueTask<(GroupInfo? Info, string Why)> DescribeAsync(NodeLine line)
+    private async ValueTask<(GroupInfo? Info, string Why)> DescribeAsync(NodeChannel line)
     {
         string error;
         try

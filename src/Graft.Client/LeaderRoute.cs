@@ -5,4 +5,4 @@ namespace Graft.Client;
 /// <param name="IsDirect">
 /// True if that node is the leader. Otherwise the node forwards writes to a leader that we cannot reach.
 /// </param>
-internal sealed record LeaderRoute(NodeLine Line, bool IsDirect);
+internal sealed record LeaderRoute(NodeChannel Line, bool IsDirect);

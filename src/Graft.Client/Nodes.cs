@@ -13,13 +13,13 @@ internal sealed class Nodes : IAsyncDisposable
     private readonly ClientOptions _options;
     private readonly TimeProvider _time;
     private readonly SeededRandom _random;
-    private readonly SortedDictionary<NodeId, NodeLine> _nodes = [];
-    private readonly List<NodeLine> _seeds = [];
+    private readonly SortedDictionary<NodeId, NodeChannel> _nodes = [];
+    private readonly List<NodeChannel> _seeds = [];
     private readonly List<Task> _closing = [];
     private ClusterId _cluster;
 #pragma warning disable CA2213 // Aliases of the channels above, and disposed with them.
-    private NodeLine? _leader;
-    private NodeLine? _lastGood;
+    private NodeChannel? _leader;
+    private NodeChannel? _lastGood;
 #pragma warning restore CA2213
     private Term _term;
     private long _sessionClock;
@@ -58,7 +58,7 @@ internal sealed class Nodes : IAsyncDisposable
     /// <summary>
     /// The presumed leader, or null if no leader is known or the channel to the leader is currently unusable.
     /// </summary>
-    internal NodeLine? Leader
+    internal NodeChannel? Leader
     {
         get
         {
@@ -83,7 +83,7 @@ internal sealed class Nodes : IAsyncDisposable
         {
             lock (_gate)
             {
-                NodeLine[] all = [.. _seeds, .. _nodes.Values];
+                NodeChannel[] all = [.. _seeds, .. _nodes.Values];
                 return Array.TrueForAll(all, static line => line.Foreign is not null) ? all.FirstOrDefault()?.Foreign
                     : Array.TrueForAll(all, static line => line.Foreign is not null || line.HasFailed)
                         ? Array.Find(all, static line => line.Foreign is { Reason: RejectReason.Unauthorized })?.Foreign
@@ -108,7 +108,7 @@ internal sealed class Nodes : IAsyncDisposable
     /// <param name="only">
     /// The only node that can serve the request, or null if any can. A seed that hasn't responded yet may be that node.
     /// </param>
-    internal NodeLine[] Candidates(NodeId? only = null)
+    internal NodeChannel[] Candidates(NodeId? only = null)
     {
         lock (_gate)
         {
@@ -180,7 +180,7 @@ internal sealed class Nodes : IAsyncDisposable
     /// Null if the connection may be used. Otherwise an error message: the node belongs to a different cluster, for
     /// example because the seeds span several clusters and another one responded first.
     /// </returns>
-    internal string? OnConnected(NodeLine line, Welcome welcome)
+    internal string? OnConnected(NodeChannel line, Welcome welcome)
     {
         lock (_gate)
         {
@@ -195,7 +195,7 @@ internal sealed class Nodes : IAsyncDisposable
                 return null;
             }
 
-            NodeLine? known = _nodes.GetValueOrDefault(welcome.Node);
+            NodeChannel? known = _nodes.GetValueOrDefault(welcome.Node);
             if (known is { IsOpen: true })
             {
                 // The seed is another address of a node that already has an open channel.
@@ -239,7 +239,7 @@ internal sealed class Nodes : IAsyncDisposable
                     continue;
                 }
 
-                if (_nodes.TryGetValue(node, out NodeLine? line))
+                if (_nodes.TryGetValue(node, out NodeChannel? line))
                 {
                     line.Suggest(address);
                 }
@@ -275,7 +275,7 @@ internal sealed class Nodes : IAsyncDisposable
     }
 
     /// <summary>Stops treating a node as the leader, because the node is not the leader or doesn't respond.</summary>
-    internal void NotLeader(NodeLine line)
+    internal void NotLeader(NodeChannel line)
     {
         lock (_gate)
         {
@@ -283,7 +283,7 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    internal void RecordSuccess(NodeLine line)
+    internal void RecordSuccess(NodeChannel line)
     {
         lock (_gate)
         {
@@ -291,7 +291,7 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    internal void RecordFailure(NodeLine line)
+    internal void RecordFailure(NodeChannel line)
     {
         lock (_gate)
         {
@@ -301,7 +301,7 @@ internal sealed class Nodes : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        NodeLine[] lines;
+        NodeChannel[] lines;
         Task[] closing;
         lock (_gate)
         {
@@ -309,7 +309,7 @@ internal sealed class Nodes : IAsyncDisposable
             closing = [.. _closing];
         }
 
-        foreach (NodeLine line in lines)
+        foreach (NodeChannel line in lines)
         {
             await line.DisposeAsync();
         }
@@ -323,9 +323,9 @@ internal sealed class Nodes : IAsyncDisposable
     private long SessionClock_NeedsLock() =>
         _sessionClock == 0 ? 0 : _sessionClock + _time.GetElapsedTime(_sessionClockAt).Ticks;
 
-    private NodeLine? LineTo_NeedsLock(NodeId node, GroupInfo info)
+    private NodeChannel? LineTo_NeedsLock(NodeId node, GroupInfo info)
     {
-        if (_nodes.TryGetValue(node, out NodeLine? line))
+        if (_nodes.TryGetValue(node, out NodeChannel? line))
         {
             return line;
         }
@@ -336,16 +336,16 @@ internal sealed class Nodes : IAsyncDisposable
             : null;
     }
 
-    private NodeLine NewLine(NodeId? node, NodeAddress address) => new(this, node, address, NewBackOff(), _time);
+    private NodeChannel NewLine(NodeId? node, NodeAddress address) => new(this, node, address, NewBackOff(), _time);
 
-    private void CloseSoon_NeedsLock(NodeLine line)
+    private void CloseSoon_NeedsLock(NodeChannel line)
     {
         _closing.RemoveAll(static task => task.IsCompleted);
         _closing.Add(CloseSoonAsync(line));
     }
 
     // Yield first, because the caller is still in the middle of opening this channel.
-    private static async Task CloseSoonAsync(NodeLine line)
+    private static async Task CloseSoonAsync(NodeChannel line)
     {
         await Task.Yield();
         await line.DisposeAsync();

@@ -33,7 +33,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         TimeSpan? unreachableSince = null;
         while (!deadline.IsOver && !nodes.IsDisposed)
         {
-            foreach (NodeLine line in nodes.Candidates(only))
+            foreach (NodeChannel line in nodes.Candidates(only))
             {
                 TimeSpan half = deadline.Left / 2;
                 TimeSpan timeout = half > options.AttemptTimeout ? half : options.AttemptTimeout;
@@ -117,7 +117,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         throw last;
     }
 
-    private static GraftException ToException(NodeLine line, CallReply reply)
+    private static GraftException ToException(NodeChannel line, CallReply reply)
     {
         if (reply.Status == ReplyStatus.QueryFailed)
         {

@@ -7,7 +7,7 @@ namespace Graft.Client.Tests;
 internal static class Clients
 {
     internal static GraftClient Client(
-        this NodeWorld world,
+        this MemoryCluster world,
         string host,
         Func<ClientOptions, ClientOptions> change,
         params string[] seeds
@@ -21,14 +21,14 @@ internal static class Clients
     /// <param name="change">Overrides the default options.</param>
     /// <param name="seeds">The nodes to contact first.</param>
     internal static GraftClient Client(
-        this NodeWorld world,
+        this MemoryCluster world,
         string host,
         ulong chance,
         Func<ClientOptions, ClientOptions> change,
         params string[] seeds
     )
     {
-        var options = new ClientOptions { Seeds = [.. seeds.Select(NodeWorld.At)] };
+        var options = new ClientOptions { Seeds = [.. seeds.Select(MemoryCluster.At)] };
         var seams = new ClientSeams
         {
             Network = world.Network.At(host),
@@ -38,7 +38,7 @@ internal static class Clients
         return new GraftClient(change(options), seams);
     }
 
-    internal static GraftClient Client(this NodeWorld world, params string[] seeds) =>
+    internal static GraftClient Client(this MemoryCluster world, params string[] seeds) =>
         world.Client("client", static options => options, seeds);
 
     internal static async Task<string> SayAsync(this GraftClient client, string command, TimeSpan timeout = default)
@@ -57,14 +57,14 @@ internal static class Clients
         return Encoding.UTF8.GetString(result.Answer.Span);
     }
 
-    internal static string NameOfLeader(this NodeWorld world) =>
+    internal static string NameOfLeader(this MemoryCluster world) =>
         world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
 
     /// <summary>Returns how often the leader's state machine has applied a command.</summary>
-    internal static int TimesApplied(this NodeWorld world, string command) =>
+    internal static int TimesApplied(this MemoryCluster world, string command) =>
         world.Machines[world.NameOfLeader()].Applied.Count(applied => applied == command);
 
-    internal static void CutOff(this NodeWorld world, string host)
+    internal static void CutOff(this MemoryCluster world, string host)
     {
         foreach (string node in world.Nodes.Keys)
         {
@@ -72,7 +72,7 @@ internal static class Clients
         }
     }
 
-    internal static void HealAll(this NodeWorld world, string host)
+    internal static void HealAll(this MemoryCluster world, string host)
     {
         foreach (string node in world.Nodes.Keys)
         {
@@ -81,12 +81,12 @@ internal static class Clients
     }
 
     /// <summary>Waits until there is a leader with a quorum.</summary>
-    internal static async Task SettleAsync(this NodeWorld world)
+    internal static async Task SettleAsync(this MemoryCluster world)
     {
         await world.World.UntilAsync(
             () => world.Nodes.Values.Count(node => node.Group().IsLeader) == 1,
             "one node leads"
         );
-        await NodeWorld.ReadAsync(world.Nodes.Values.First());
+        await MemoryCluster.ReadAsync(world.Nodes.Values.First());
     }
 }

@@ -24,11 +24,11 @@ public sealed class FaultTests
             [.. Enumerable.Range(0, 60).Select(_ => NewClient(world, Names[random.Next(0, 2)], random.NextUInt64()))]
         );
 
-    private static GraftClient NewClient(NodeWorld world, string name, ulong chance) =>
+    private static GraftClient NewClient(MemoryCluster world, string name, ulong chance) =>
         world.Client($"client-{name}", chance, static options => options, name);
 
-    private static void Play(ulong seed, Func<NodeWorld, SeededRandom, GraftClient[]> begin) =>
-        NodeWorld.Play(
+    private static void Play(ulong seed, Func<MemoryCluster, SeededRandom, GraftClient[]> begin) =>
+        MemoryCluster.Play(
             async world =>
             {
                 var random = new SeededRandom(seed);
@@ -75,7 +75,7 @@ public sealed class FaultTests
     [Theory] // I03
     [MemberData(nameof(Seeds))]
     public void A_hundred_pipelined_writes_survive_resets_in_order_of_their_own_answers(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 var random = new SeededRandom(seed);
@@ -124,7 +124,7 @@ public sealed class FaultTests
         }
     }
 
-    private static async Task BreakAsync(NodeWorld world, SeededRandom random, Func<bool> isOver)
+    private static async Task BreakAsync(MemoryCluster world, SeededRandom random, Func<bool> isOver)
     {
         string[] clients = ["client-a", "client-b", "client-c"];
         while (!isOver())
@@ -161,7 +161,7 @@ public sealed class FaultTests
         }
     }
 
-    private static void ResetAll(NodeWorld world, string client)
+    private static void ResetAll(MemoryCluster world, string client)
     {
         foreach (string node in world.Nodes.Keys)
         {

@@ -10,7 +10,7 @@ public sealed class OutageTests
 
     [Fact]
     public void If_no_node_listens_the_error_lists_each_address_and_its_reason() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await using GraftClient client = Hasty(world, "x", "y");
 
@@ -31,7 +31,7 @@ public sealed class OutageTests
 
     [Fact]
     public void Without_a_quorum_a_call_fails_fast_and_names_the_missing_nodes() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             NodeId missing = world.Nodes["c"].Id;
@@ -56,6 +56,6 @@ public sealed class OutageTests
             await client.SayAsync("after");
         });
 
-    private static GraftClient Hasty(NodeWorld world, params string[] seeds) =>
+    private static GraftClient Hasty(MemoryCluster world, params string[] seeds) =>
         world.Client("client", static options => options with { OutagePatience = Patience }, seeds);
 }

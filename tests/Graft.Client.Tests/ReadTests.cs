@@ -9,7 +9,7 @@ public sealed class ReadTests
 {
     [Fact]
     public void Every_level_is_answered_and_sees_what_it_promises() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("b");
@@ -25,7 +25,7 @@ public sealed class ReadTests
 
     [Fact]
     public void A_node_that_cannot_confirm_a_read_is_left_for_one_that_can() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string alone = world.Nodes.Keys.First(name => name != world.NameOfLeader());
@@ -42,7 +42,7 @@ public sealed class ReadTests
 
     [Fact]
     public void Without_a_quorum_local_reads_are_answered_and_others_end_at_their_deadline() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a", "b", "c");
@@ -64,7 +64,7 @@ public sealed class ReadTests
 
     [Fact]
     public void A_query_bound_to_one_node_fails_if_that_node_is_lost() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (name, machine) => new BoundMachine(name, machine);
             await world.StartThreeAsync();
@@ -111,7 +111,7 @@ public sealed class ReadTests
 
     [Fact]
     public void Readiness_is_waited_for_from_before_the_first_node_is_there() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await using GraftClient client = world.Client("a");
             ValueTask ready = client.WaitUntilReadyAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
@@ -126,7 +126,7 @@ public sealed class ReadTests
 
     [Fact]
     public void The_group_is_described_and_its_members_changed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("c");
@@ -157,7 +157,7 @@ public sealed class ReadTests
 
     [Fact]
     public void A_membership_change_without_a_response_is_unknown_and_not_retried() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a", "b", "c");
@@ -185,7 +185,7 @@ public sealed class ReadTests
 
     [Fact] // C1: a seed address may refer to a different node later
     public void A_seed_address_still_works_after_all_members_are_replaced() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (name, options) => options.LeaveOnStop = name == "a";
             await world.StartAsync("a");
@@ -196,9 +196,9 @@ public sealed class ReadTests
             await world.StartAsync("d", "a");
             await world.StopAsync("a");
             await world.StopAsync("d");
-            world.Configure = static (_, options) => options.Listen = NodeWorld.At("a");
+            world.Configure = static (_, options) => options.Listen = MemoryCluster.At("a");
             GraftNode other = await world.StartAsync("d");
-            await NodeWorld.WriteAsync(other, "x");
+            await MemoryCluster.WriteAsync(other, "x");
 
             Assert.Equal("x", await client.AskAsync());
             Assert.Equal("2:y", await client.SayAsync("y"));
@@ -206,7 +206,7 @@ public sealed class ReadTests
 
     [Fact]
     public void An_oversized_response_is_reported_immediately() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, machine) => new TalkativeMachine(machine);
             await world.StartThreeAsync();

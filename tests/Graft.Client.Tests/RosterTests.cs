@@ -9,7 +9,7 @@ public sealed class RosterTests
 {
     [Fact]
     public void A_refusal_is_the_same_at_the_leader_at_a_follower_and_at_a_client() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("c");
@@ -54,7 +54,7 @@ public sealed class RosterTests
 
     [Fact]
     public void A_client_plans_changes_and_follows_through_a_node_that_does_not_lead() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string follower = world.Nodes.First(pair => !pair.Value.Group().IsLeader).Key;

@@ -13,7 +13,7 @@ public sealed class WriteTests
     [InlineData("b")]
     [InlineData("c")]
     public void Any_member_will_do_as_a_seed(string seed) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client(seed);
@@ -27,7 +27,7 @@ public sealed class WriteTests
 
     [Fact]
     public void Unreachable_seeds_are_skipped() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("nobody", "nowhere", "c");
@@ -37,7 +37,7 @@ public sealed class WriteTests
 
     [Fact]
     public void One_connection_to_each_node_carries_all_calls() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             int before = world.Network.OpenConnections;
@@ -61,7 +61,7 @@ public sealed class WriteTests
 
     [Fact]
     public void Writes_continue_while_successive_leaders_are_stopped() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a", "b");
@@ -88,7 +88,7 @@ public sealed class WriteTests
 
     [Fact]
     public void A_transfer_is_followed_by_redirects() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a");
@@ -109,7 +109,7 @@ public sealed class WriteTests
 
     [Fact]
     public void The_only_write_of_a_client_is_the_only_entry_that_it_costs() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode node = await world.StartAsync("a");
             await world.World.DelayAsync(TimeSpan.FromMinutes(20));
@@ -133,7 +133,7 @@ public sealed class WriteTests
     [InlineData(0)]
     [InlineData(2)]
     public void A_cancelled_write_is_settled_before_its_call_ends(int writesBefore) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client(
@@ -174,7 +174,7 @@ public sealed class WriteTests
 
     [Fact]
     public void A_cancelled_write_that_cannot_be_resolved_is_unknown() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client(
@@ -216,7 +216,7 @@ public sealed class WriteTests
 
     [Fact]
     public void Without_a_quorum_a_write_ends_at_its_deadline_and_is_settled_later() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a", "b", "c");
@@ -250,7 +250,7 @@ public sealed class WriteTests
 
     [Fact]
     public void Another_cluster_is_refused_with_both_ids() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             var other = new ClusterId(4711);
@@ -267,7 +267,7 @@ public sealed class WriteTests
 
     [Fact]
     public void A_client_stays_with_the_first_cluster_it_reaches() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await world.StartAsync("z");
@@ -282,7 +282,7 @@ public sealed class WriteTests
 
     [Fact] // I06
     public void A_session_that_expired_while_idle_is_replaced() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client(
@@ -303,7 +303,7 @@ public sealed class WriteTests
 
     [Fact]
     public void An_idle_session_is_kept_alive() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client(
@@ -339,7 +339,7 @@ public sealed class WriteTests
 
     [Fact] // I09
     public void A_write_in_flight_when_its_session_expires_is_unknown_and_never_resent() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client(
@@ -376,7 +376,7 @@ public sealed class WriteTests
 
     [Fact]
     public void Writes_beyond_the_session_window_are_queued() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a");
@@ -399,7 +399,7 @@ public sealed class WriteTests
 
     [Fact]
     public void A_queued_write_times_out_at_its_deadline() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a");
@@ -431,7 +431,7 @@ public sealed class WriteTests
 
     [Fact]
     public void Overload_is_retried_and_reported_only_at_the_deadline() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await using GraftClient client = world.Client("a");
@@ -467,7 +467,7 @@ public sealed class WriteTests
 
     [Fact]
     public void An_oversized_command_is_rejected_at_once() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await using GraftClient client = world.Client("a");
@@ -493,12 +493,12 @@ public sealed class WriteTests
             {
                 Node = new NodeId(1),
                 Incarnation = new Incarnation(1),
-                Listen = NodeWorld.At("a"),
+                Listen = MemoryCluster.At("a"),
             };
             await using var node = new Endpoint(options, network.At("a"), world.Time, new SeededRandom(1), host);
             await node.StartAsync(CancellationToken.None);
             await using var client = new GraftClient(
-                new ClientOptions { Seeds = [NodeWorld.At("a")] },
+                new ClientOptions { Seeds = [MemoryCluster.At("a")] },
                 new ClientSeams
                 {
                     Network = network.At("client"),
@@ -522,7 +522,7 @@ public sealed class WriteTests
 
     [Fact] // W7
     public void A_disposed_client_leaves_its_session_open_for_a_write_in_flight() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             GraftClient client = world.Client("a");

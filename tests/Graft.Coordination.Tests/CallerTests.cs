@@ -8,13 +8,13 @@ public sealed class CallerTests
 {
     [Fact]
     public void Members_and_programs_outside_of_the_cluster_call_the_same_group() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, group) => GraftCoordination.MachineOf(group);
             await world.StartThreeAsync();
             GraftCoordination member = GraftCoordination.Of(world.Nodes["b"], world.World.Time);
             await using GraftCoordination outside = GraftCoordination.Connect(
-                new ClientOptions { Seeds = [NodeWorld.At("c")] },
+                new ClientOptions { Seeds = [MemoryCluster.At("c")] },
                 new ClientSeams
                 {
                     Network = world.Network.At("outside"),
@@ -32,32 +32,32 @@ public sealed class CallerTests
 
     [Fact]
     public void A_node_without_coordination_works_in_a_mixed_cluster() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (name, group) => name == "c" ? null : GraftCoordination.MachineOf(group);
             await world.StartThreeAsync();
             await using GraftCoordination member = GraftCoordination.Of(world.Nodes["b"], world.World.Time);
 
             FencingNumber first = await TickAsync(member);
-            await NodeWorld.WriteAsync(world.Nodes["c"], "x");
+            await MemoryCluster.WriteAsync(world.Nodes["c"], "x");
             await world.StopAsync("c");
             await world.StartAsync("c");
 
             Assert.True(await TickAsync(member) > first);
-            Assert.Equal("2:y", await NodeWorld.WriteAsync(world.Nodes["c"], "y"));
+            Assert.Equal("2:y", await MemoryCluster.WriteAsync(world.Nodes["c"], "y"));
         });
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_client_logs_if_the_cluster_lacks_coordination(bool hasBlocks) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = (_, group) => hasBlocks ? GraftCoordination.MachineOf(group) : null;
             await world.StartThreeAsync();
             var logger = new ListLogger<GraftCoordination>();
             await using var outside = GraftCoordination.Connect(
-                new ClientOptions { Seeds = [NodeWorld.At("c")] },
+                new ClientOptions { Seeds = [MemoryCluster.At("c")] },
                 new ClientSeams
                 {
                     Network = world.Network.At("outside"),

@@ -19,17 +19,17 @@ public sealed class JobChaosTests
     [InlineData(3)]
     [InlineData(4)]
     public void Every_due_time_of_every_job_is_covered_despite_faults(ulong seed) =>
-        NodeWorld.Play(world => new Story(world, seed).TellAsync(), seed);
+        MemoryCluster.Play(world => new Story(world, seed).TellAsync(), seed);
 
     [Fact] // Seed 132: a quiesced leader's connections broke and the others held an election at once.
     public void Runs_of_a_job_do_not_overlap_when_its_node_loses_its_connections() =>
-        NodeWorld.Play(world => new Story(world, 132).TellAsync(), 132);
+        MemoryCluster.Play(world => new Story(world, 132).TellAsync(), 132);
 
     [Fact]
     public void The_invariants_hold_in_a_long_random_run() =>
-        LongRun.Play(100, 0.6, seed => NodeWorld.Play(world => new Story(world, seed).TellAsync(), seed));
+        LongRun.Play(100, 0.6, seed => MemoryCluster.Play(world => new Story(world, seed).TellAsync(), seed));
 
-    private sealed class Story(NodeWorld world, ulong seed)
+    private sealed class Story(MemoryCluster world, ulong seed)
     {
         private readonly SeededRandom _random = new(seed);
         private readonly Dictionary<string, Job> _jobs = new()

@@ -7,11 +7,11 @@ namespace Graft.Coordination.Tests;
 /// <summary>Runs the same application on each node.</summary>
 internal sealed class JobProgram
 {
-    private readonly NodeWorld _world;
+    private readonly MemoryCluster _world;
     private readonly GraftScheduleBuilder _schedule = new();
     private readonly Dictionary<string, LeaderServiceHost<Scheduler>> _hosts = [];
 
-    internal JobProgram(NodeWorld world, Action<GraftScheduleBuilder> configure)
+    internal JobProgram(MemoryCluster world, Action<GraftScheduleBuilder> configure)
     {
         _world = world;
         _world.Others = static (_, group) => GraftCoordination.MachineOf(group);

@@ -13,7 +13,7 @@ public sealed class LeaderServiceTests
     [InlineData(2)]
     [InlineData(3)]
     public void The_service_runs_on_one_node_and_fails_over_after_a_partition(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 Dictionary<string, Work> works = await StartAsync(world);
@@ -49,7 +49,7 @@ public sealed class LeaderServiceTests
     {
         for (ulong seed = 1; seed <= 20; seed++)
         {
-            NodeWorld.Play(
+            MemoryCluster.Play(
                 async world =>
                 {
                     Dictionary<string, Work> works = await StartAsync(world);
@@ -86,7 +86,7 @@ public sealed class LeaderServiceTests
 
     [Fact]
     public void The_service_restarts_with_backoff_after_an_exception() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, Work> works = await StartAsync(world);
             await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
@@ -104,7 +104,7 @@ public sealed class LeaderServiceTests
 
     [Fact]
     public void Completed_work_is_not_restarted_under_the_same_leader() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, Work> works = await StartAsync(world);
             await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
@@ -119,7 +119,7 @@ public sealed class LeaderServiceTests
 
     [Fact]
     public void A_host_that_stops_ends_the_work_first() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, Work> works = await StartAsync(world);
             await world.World.UntilAsync(() => works.Values.Any(static work => work.IsRunning), "it runs");
@@ -149,7 +149,7 @@ public sealed class LeaderServiceTests
         Assert.Equal([typeof(Work), typeof(Other)], hosts);
     }
 
-    private static async Task<Dictionary<string, Work>> StartAsync(NodeWorld world)
+    private static async Task<Dictionary<string, Work>> StartAsync(MemoryCluster world)
     {
         world.Others = static (_, group) => GraftCoordination.MachineOf(group);
         await world.StartThreeAsync();

@@ -13,7 +13,7 @@ public sealed class ScheduleTests
     [InlineData(2)]
     [InlineData(3)]
     public void Each_due_time_is_covered_once_while_nodes_fail(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 List<ScheduledRun> runs = [];
@@ -48,7 +48,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void Times_missed_during_downtime_are_reported_to_one_run() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var jobs = new JobProgram(world, schedule =>
@@ -69,7 +69,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void A_run_whose_node_fails_is_repeated_on_another_one_for_the_same_time() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var never = new TaskCompletionSource();
@@ -93,7 +93,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void Long_runs_do_not_overlap_and_their_outcome_is_listed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             int running = 0;
@@ -136,7 +136,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void A_leader_whose_clock_was_a_day_ahead_keeps_no_job_from_running() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var jobs = new JobProgram(world, schedule =>
@@ -192,7 +192,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void A_run_that_does_not_end_holds_up_no_other_job() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var never = new TaskCompletionSource();
@@ -220,7 +220,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void A_job_that_is_never_due_keeps_no_other_one_from_running() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var jobs = new JobProgram(world, schedule =>
@@ -240,7 +240,7 @@ public sealed class ScheduleTests
     [InlineData(false)]
     [InlineData(true)]
     public void A_job_that_is_removed_and_added_again_starts_fresh(bool wasRunning) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             JobProgram With() => new(world, schedule => schedule.Every(Minute, "job", async (run, ended) =>
@@ -270,7 +270,7 @@ public sealed class ScheduleTests
     /// <summary>Log time follows the leader's clock, and continues from there after the clock is corrected.</summary>
     [Fact]
     public void A_job_defined_under_a_fast_clock_follows_the_corrected_one() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var jobs = new JobProgram(world, schedule =>
@@ -290,7 +290,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void A_job_runs_on_a_node_that_defines_it() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var worker = new JobProgram(world, schedule =>
@@ -309,7 +309,7 @@ public sealed class ScheduleTests
 
     [Fact]
     public void A_job_that_the_leader_lacks_is_logged() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             List<ScheduledRun> runs = [];
             var one = new JobProgram(world, schedule =>

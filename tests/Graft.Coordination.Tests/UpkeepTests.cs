@@ -7,7 +7,7 @@ public sealed class UpkeepTests
 {
     [Fact]
     public void The_leader_advances_log_time_at_a_deadline() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var parts = new Dictionary<string, ClockPart>();
             world.Others = (name, group) =>

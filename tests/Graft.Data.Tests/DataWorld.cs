@@ -16,7 +16,7 @@ internal sealed class DataWorld
 
     static DataWorld() => SyncOverAsync.Simulated = typeof(Graft.Tests.Support.WorldContext);
 
-    private DataWorld(NodeWorld nodes)
+    private DataWorld(MemoryCluster nodes)
     {
         Nodes = nodes;
         nodes.FlushTime = _ => FlushTime;
@@ -32,13 +32,13 @@ internal sealed class DataWorld
             );
     }
 
-    internal NodeWorld Nodes { get; }
+    internal MemoryCluster Nodes { get; }
 
     /// <summary>How long a node's next write takes to become durable.</summary>
     internal TimeSpan FlushTime { get; set; }
 
     internal static void Play(Func<DataWorld, Task> story, ulong seed = 1) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async nodes =>
             {
                 var world = new DataWorld(nodes);
@@ -62,7 +62,7 @@ internal sealed class DataWorld
     /// </summary>
     internal GraftDataSource Connect(string settings = "")
     {
-        string text = $"Host={string.Join(',', _disks.Keys.Select(NodeWorld.At))};{settings}";
+        string text = $"Host={string.Join(',', _disks.Keys.Select(MemoryCluster.At))};{settings}";
         var seams = new ClientSeams
         {
             Network = Nodes.Network.At(Program),

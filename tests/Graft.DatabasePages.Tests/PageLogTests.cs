@@ -235,12 +235,12 @@ public sealed class PageLogTests
         );
     }
 
-    private static void Play(Func<NodeWorld, Func<string, PageLog>, string, Task> story)
+    private static void Play(Func<MemoryCluster, Func<string, PageLog>, string, Task> story)
     {
         string root = Directory.CreateTempSubdirectory("graft-pages-").FullName;
         try
         {
-            NodeWorld.Play(async world =>
+            MemoryCluster.Play(async world =>
             {
                 world.Around = (name, _) =>
                     new PageStateMachine(

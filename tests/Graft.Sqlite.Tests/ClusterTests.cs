@@ -151,7 +151,8 @@ public sealed class ClusterTests
                 string[] others = [.. world.Nodes.Keys.Where(name => name != leader)];
                 await WriteAsync(
                     at(leader),
-                    "CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(1000000)), (zeroblob(1000000)), (zeroblob(1000000))"
+                    "CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(1000000)), (zeroblob(1000000)), "
+                        + "(zeroblob(1000000))"
                 );
                 using var file = new MemoryStream();
                 await at(leader).Group.WaitAsync(ReadConsistency.Local, default, CancellationToken.None);
@@ -349,7 +350,11 @@ public sealed class ClusterTests
             rules: SqlRules.Second
         );
 
-    private static async Task<SkewedTime> StartAheadAsync(NodeWorld world, Func<string, SqliteDatabase> at, int seconds)
+    private static async Task<SkewedTime> StartAheadAsync(
+        MemoryCluster world,
+        Func<string, SqliteDatabase> at,
+        int seconds
+    )
     {
         var clock = new SkewedTime(world.World.Time, TimeSpan.FromSeconds(seconds));
         world.Clock = _ => clock;
@@ -360,7 +365,7 @@ public sealed class ClusterTests
         return clock;
     }
 
-    private static async Task<List<string>> WriteEachSecondAsync(NodeWorld world, Func<string, SqliteDatabase> at)
+    private static async Task<List<string>> WriteEachSecondAsync(MemoryCluster world, Func<string, SqliteDatabase> at)
     {
         var times = new List<string>();
         for (int i = 0; i < 4; i++)
@@ -396,11 +401,11 @@ public sealed class ClusterTests
         );
 
     /// <summary>Runs a scenario on simulated nodes with databases.</summary>
-    internal static void Play(Func<NodeWorld, Func<string, SqliteDatabase>, Task> story, ulong trailing = 10_000) =>
+    internal static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story, ulong trailing = 10_000) =>
         Play((world, at, _) => story(world, at), trailing);
 
     private static void Play(
-        Func<NodeWorld, Func<string, SqliteDatabase>, string, Task> story,
+        Func<MemoryCluster, Func<string, SqliteDatabase>, string, Task> story,
         ulong trailing = 10_000,
         SqlRules? rules = null,
         Func<string, SqlTimeZone>? zoneOf = null
@@ -410,7 +415,7 @@ public sealed class ClusterTests
         var machines = new Dictionary<string, SqliteStateMachine>(StringComparer.Ordinal);
         try
         {
-            NodeWorld.Play(async world =>
+            MemoryCluster.Play(async world =>
             {
                 world.TrailingEntries = trailing;
                 world.Around = (name, _) =>

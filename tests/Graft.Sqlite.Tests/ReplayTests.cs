@@ -36,7 +36,7 @@ public sealed class ReplayTests
         string root = TestDatabase.NewRoot();
         try
         {
-            NodeWorld.Play(
+            MemoryCluster.Play(
                 async world =>
                 {
                     var random = new SeededRandom(seed);
@@ -55,7 +55,7 @@ public sealed class ReplayTests
 
     private sealed class Fleet
     {
-        private readonly NodeWorld _world;
+        private readonly MemoryCluster _world;
         private readonly string _root;
         private readonly SeededRandom _random;
         private readonly LogCopy _copy;
@@ -68,7 +68,7 @@ public sealed class ReplayTests
         private ulong _session;
         private int _written;
 
-        internal Fleet(NodeWorld world, string root, SeededRandom random, LogCopy copy)
+        internal Fleet(MemoryCluster world, string root, SeededRandom random, LogCopy copy)
         {
             (_world, _root, _random, _copy, _draws) = (world, root, random, copy, new ScriptDraws(random));
             _clock = new SkewedTime(world.World.Time, TimeSpan.FromMinutes(1));

@@ -131,7 +131,7 @@ public sealed class RollingChangeTests
         string root = TestDatabase.NewRoot();
         try
         {
-            NodeWorld.Play(async world =>
+            MemoryCluster.Play(async world =>
             {
                 world.TrailingEntries = trailing;
                 var fleet = new Fleet(world, root, isOfRules);
@@ -160,7 +160,7 @@ public sealed class RollingChangeTests
         );
         private bool _isToldToEnd;
 
-        internal Fleet(NodeWorld world, string root, bool isOfRules)
+        internal Fleet(MemoryCluster world, string root, bool isOfRules)
         {
             (World, _root, _isOfRules) = (world, root, isOfRules);
             world.Around = (name, _) =>
@@ -176,7 +176,7 @@ public sealed class RollingChangeTests
                 );
         }
 
-        internal NodeWorld World { get; }
+        internal MemoryCluster World { get; }
 
         internal SortedDictionary<string, SqliteStateMachine> Machines { get; } = new(StringComparer.Ordinal);
 
@@ -192,7 +192,8 @@ public sealed class RollingChangeTests
             }
 
             await WriteAsync(
-                "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES p); CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);"
+                "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES p); CREATE TABLE t(id "
+                    + "INTEGER PRIMARY KEY, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);"
                     + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)"
             );
         }

@@ -83,7 +83,7 @@ public sealed class WorkTests
         );
 
     // The whole simulation runs on this thread.
-    private static Work Count(NodeWorld world) =>
+    private static Work Count(MemoryCluster world) =>
         new(
             world.World.Steps,
             world.Nodes.Values.Sum(static node => node.LogFlushes),

@@ -8,7 +8,7 @@ public sealed class AddressAnnouncementTests
 {
     [Fact]
     public void A_group_without_a_leader_does_not_delay_the_announcement_to_later_groups() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine();
             await world.StartThreeAsync();
@@ -22,7 +22,7 @@ public sealed class AddressAnnouncementTests
             await world.StopAsync("b");
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
-            world.Configure = static (_, options) => options.Listen = NodeWorld.At("elsewhere");
+            world.Configure = static (_, options) => options.Listen = MemoryCluster.At("elsewhere");
             await world.StartAsync("c", "a");
             await world.World.DelayAsync(TimeSpan.FromSeconds(30));
 

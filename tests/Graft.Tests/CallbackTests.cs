@@ -38,7 +38,7 @@ public sealed class CallbackTests
 
     [Fact]
     public void A_throwing_alarm_handler_does_not_stop_the_node() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             int alarms = 0;
             world.Configure = (_, options) =>
@@ -53,7 +53,7 @@ public sealed class CallbackTests
                 machine.Poison = "poison";
             }
 
-            await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, "poison"));
+            await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.WriteAsync(world.Leader, "poison"));
             await world.World.UntilAsync(() => alarms == 3, "all have raised the alarm");
             await world.World.DelayAsync(TimeSpan.FromSeconds(1));
 

@@ -44,12 +44,12 @@ public sealed class CallerPromisesTests
 
     [Fact]
     public void Every_node_reports_an_evicted_result_immediately() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             ulong session = await world.Leader.Group().OpenSessionAsync(TimeSpan.FromHours(1));
-            await NodeWorld.WriteAsync(world.Leader, "one", new WriteOptions { Session = session, Sequence = 1 });
-            await NodeWorld.WriteAsync(
+            await MemoryCluster.WriteAsync(world.Leader, "one", new WriteOptions { Session = session, Sequence = 1 });
+            await MemoryCluster.WriteAsync(
                 world.Leader,
                 "two",
                 new WriteOptions
@@ -64,7 +64,7 @@ public sealed class CallerPromisesTests
                 TimeSpan began = world.World.Time.Elapsed;
 
                 UnknownOutcomeException told = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
-                    NodeWorld.WriteAsync(
+                    MemoryCluster.WriteAsync(
                         node,
                         "one",
                         new WriteOptions

@@ -69,7 +69,7 @@ public sealed class ChangedCommandTests
 
     [Fact]
     public void A_node_with_an_incompatible_command_type_rejects_reads_until_it_is_fixed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<Type, long> totals = [];
             world.Around = (_, _) => Machine<Add>(totals);

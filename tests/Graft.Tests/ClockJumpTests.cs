@@ -12,7 +12,7 @@ public sealed class ClockJumpTests
     [InlineData(31_536_000)]
     [InlineData(-28_800)]
     public void A_jump_of_the_leaders_clock_that_most_others_do_not_confirm_never_reaches_the_log(int seconds) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, SkewedTime> clocks = GiveClocks(world);
             await world.StartThreeAsync();
@@ -30,7 +30,7 @@ public sealed class ClockJumpTests
     [InlineData("b", 28_800)]
     [InlineData("b", -28_800)]
     public void Of_two_clocks_that_agreed_the_one_that_jumps_is_wrong(string wrong, int seconds) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, SkewedTime> clocks = GiveClocks(world);
             await world.StartAsync("a");
@@ -44,7 +44,7 @@ public sealed class ClockJumpTests
 
     [Fact]
     public void Log_time_advances_slowly_until_the_clock_catches_up() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, SkewedTime> clocks = GiveClocks(world);
             await world.StartAsync("a");
@@ -65,7 +65,7 @@ public sealed class ClockJumpTests
 
     [Fact]
     public void A_clock_that_is_set_back_a_little_does_not_make_the_time_stand_still() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, SkewedTime> clocks = GiveClocks(world);
             await world.StartAsync("a");
@@ -81,7 +81,7 @@ public sealed class ClockJumpTests
             Assert.Equal(times.Distinct().Order(), times);
         });
 
-    private static Dictionary<string, SkewedTime> GiveClocks(NodeWorld world)
+    private static Dictionary<string, SkewedTime> GiveClocks(MemoryCluster world)
     {
         var clocks = new Dictionary<string, SkewedTime>(StringComparer.Ordinal);
         world.Clock = time => clocks[((char)('a' + clocks.Count)).ToString()] = new SkewedTime(time, TimeSpan.Zero);
@@ -89,7 +89,7 @@ public sealed class ClockJumpTests
     }
 
     // Asserts that each write is stamped with the true simulated time.
-    private static async Task WriteForAsync(NodeWorld world, string node, int seconds)
+    private static async Task WriteForAsync(MemoryCluster world, string node, int seconds)
     {
         for (int i = 0; i < seconds * 10; i++)
         {
@@ -100,9 +100,9 @@ public sealed class ClockJumpTests
         }
     }
 
-    private static async Task<DateTimeOffset> WriteAsync(NodeWorld world, string node)
+    private static async Task<DateTimeOffset> WriteAsync(MemoryCluster world, string node)
     {
-        await NodeWorld.WriteAsync(world.Nodes[node], "x");
+        await MemoryCluster.WriteAsync(world.Nodes[node], "x");
 
         // The leader has applied the write, but leadership may have moved.
         return world.Machines.Values.Max(static machine =>

@@ -14,8 +14,8 @@ public sealed class CrashLoopTests
     public void After_four_crashes_on_an_entry_nodes_halt_but_stay_up() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
-            _ = NodeWorld.WriteAsync(world.Leader, Lethal);
+            await MemoryCluster.WriteAsync(world.Leader, "one");
+            _ = MemoryCluster.WriteAsync(world.Leader, Lethal);
 
             await LiveOnAsync(world, deaths, () => AllHold(world, 3));
 
@@ -33,14 +33,14 @@ public sealed class CrashLoopTests
                     why.Message,
                     StringComparison.Ordinal
                 );
-                Assert.Equal("one", await NodeWorld.ReadAsync(node, ReadConsistency.Local));
+                Assert.Equal("one", await MemoryCluster.ReadAsync(node, ReadConsistency.Local));
                 Assert.Contains(
                     "the node still votes",
                     string.Join(' ', (await node.StatusAsync()).Explain()),
                     StringComparison.Ordinal
                 );
-                await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.ReadAsync(node));
-                await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(node, "two"));
+                await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.ReadAsync(node));
+                await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.WriteAsync(node, "two"));
             }
         });
 
@@ -48,22 +48,22 @@ public sealed class CrashLoopTests
     public void A_node_that_alone_crashes_installs_a_snapshot() => Play(['b'], async (world, deaths) =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Nodes["a"], "one");
-            await NodeWorld.WriteAsync(world.Nodes["a"], Lethal);
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "one");
+            await MemoryCluster.WriteAsync(world.Nodes["a"], Lethal);
 
             await LiveOnAsync(world, deaths, () => world.Machines["b"].Applied.Count == 2);
 
             Assert.Equal(4, deaths["b"].Count);
             Assert.Null(world.Nodes["b"].Group().Halted);
-            await NodeWorld.WriteAsync(world.Nodes["b"], "three");
-            Assert.Equal($"one,{Lethal},three", await NodeWorld.ReadAsync(world.Nodes["b"]));
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "three");
+            Assert.Equal($"one,{Lethal},three", await MemoryCluster.ReadAsync(world.Nodes["b"]));
         });
 
     [Fact]
     public void The_first_fixed_node_repairs_the_others() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();
-            _ = NodeWorld.WriteAsync(world.Leader, Lethal);
+            _ = MemoryCluster.WriteAsync(world.Leader, Lethal);
             await LiveOnAsync(world, deaths, () => AllHold(world, 3));
 
             // Simulates deploying a fixed build.
@@ -81,7 +81,7 @@ public sealed class CrashLoopTests
                 () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
                 "somebody leads"
             );
-            await NodeWorld.WriteAsync(world.Nodes["a"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "two");
             Assert.All(world.Nodes.Keys, name => Assert.Equal(Lethal, world.Machines[name].Applied[0]));
         });
 
@@ -89,10 +89,10 @@ public sealed class CrashLoopTests
     public void All_nodes_resume_after_an_entry_is_skipped() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             ulong session = await world.Leader.Group().OpenSessionAsync(TimeSpan.FromHours(1));
             var numbered = new WriteOptions { Session = session, Sequence = 1 };
-            Task<string> lost = NodeWorld.WriteAsync(world.Leader, Lethal, numbered);
+            Task<string> lost = MemoryCluster.WriteAsync(world.Leader, Lethal, numbered);
             await LiveOnAsync(world, deaths, () => AllHold(world, 3));
             await Assert.ThrowsAnyAsync<GraftException>(() => lost);
             LogIndex entry = world.Nodes["a"].Group().Halted!.Index;
@@ -108,9 +108,9 @@ public sealed class CrashLoopTests
                 () => world.Nodes.Values.All(static node => node.Group().Halted is null),
                 "all go on"
             );
-            await NodeWorld.WriteAsync(world.Nodes["c"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["c"], "two");
             RejectedException never = await Assert.ThrowsAsync<RejectedException>(() =>
-                NodeWorld.WriteAsync(world.Nodes["a"], Lethal, numbered)
+                MemoryCluster.WriteAsync(world.Nodes["a"], Lethal, numbered)
             );
             Assert.Equal(RejectReason.Fenced, never.Reason);
             never = await Assert.ThrowsAsync<RejectedException>(async () =>
@@ -121,7 +121,7 @@ public sealed class CrashLoopTests
             {
                 await world.StopAsync(name);
                 GraftNode again = await world.StartAsync(name);
-                Assert.Equal("one,two", await NodeWorld.ReadAsync(again));
+                Assert.Equal("one,two", await MemoryCluster.ReadAsync(again));
             }
 
             Assert.Equal([4, 4, 4], deaths.Values.Select(static each => each.Count));
@@ -131,8 +131,8 @@ public sealed class CrashLoopTests
     public void A_node_that_applied_a_skipped_entry_is_repaired() => Play(['a', 'b'], async (world, deaths) =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
-            _ = NodeWorld.WriteAsync(world.Leader, Lethal);
+            await MemoryCluster.WriteAsync(world.Leader, "one");
+            _ = MemoryCluster.WriteAsync(world.Leader, Lethal);
             await world.World.UntilAsync(() => world.Machines["c"].Applied.Count == 2, "c has applied it");
             await world.StopAsync("c");
             await LiveOnAsync(world, deaths, () => AllHold(world, 2));
@@ -140,7 +140,7 @@ public sealed class CrashLoopTests
                 .Nodes["a"]
                 .Group()
                 .SkipAsync(world.Nodes["a"].Group().Halted!.Index, default, CancellationToken.None);
-            await NodeWorld.WriteAsync(world.Nodes["b"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "two");
 
             await world.StartAsync("c");
 
@@ -148,8 +148,8 @@ public sealed class CrashLoopTests
                 () => string.Join(',', world.Machines["c"].Applied) == "one,two",
                 "c has the state of the others"
             );
-            await NodeWorld.WriteAsync(world.Nodes["c"], "three");
-            Assert.Equal("one,two,three", await NodeWorld.ReadAsync(world.Nodes["c"]));
+            await MemoryCluster.WriteAsync(world.Nodes["c"], "three");
+            Assert.Equal("one,two,three", await MemoryCluster.ReadAsync(world.Nodes["c"]));
         });
 
     // An on-disk state machine does not replay the skip entry after a restart.
@@ -160,8 +160,8 @@ public sealed class CrashLoopTests
             Func<string, TestMachine, IStateMachine> mortals = world.Around;
             world.Around = (name, machine) => name == "c" ? new TestDiskMachine(disk) : mortals(name, machine);
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
-            _ = NodeWorld.WriteAsync(world.Leader, Lethal);
+            await MemoryCluster.WriteAsync(world.Leader, "one");
+            _ = MemoryCluster.WriteAsync(world.Leader, Lethal);
             await world.World.UntilAsync(() => disk.Committed.Lines.Count == 2, "c has applied it");
             await world.StopAsync("c");
             await LiveOnAsync(world, deaths, () => AllHold(world, 2));
@@ -169,7 +169,7 @@ public sealed class CrashLoopTests
                 .Nodes["a"]
                 .Group()
                 .SkipAsync(world.Nodes["a"].Group().Halted!.Index, default, CancellationToken.None);
-            await NodeWorld.WriteAsync(world.Nodes["b"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "two");
 
             await world.StartAsync("c");
             await world.World.UntilAsync(
@@ -181,8 +181,8 @@ public sealed class CrashLoopTests
             await world.StartAsync("c");
 
             await world.World.UntilAsync(() => disk.Committed.Lines is ["one", "two"], "c has the state of the others");
-            await NodeWorld.WriteAsync(world.Nodes["c"], "three");
-            Assert.Equal("one,two,three", await NodeWorld.ReadAsync(world.Nodes["c"]));
+            await MemoryCluster.WriteAsync(world.Nodes["c"], "three");
+            Assert.Equal("one,two,three", await MemoryCluster.ReadAsync(world.Nodes["c"]));
             await world.World.DelayAsync(TimeSpan.FromSeconds(1));
             Assert.False(world.Disks["c"].FileExists(DivergenceMarker.PathOf(GraftNode.DefaultGroup)));
         });
@@ -191,7 +191,7 @@ public sealed class CrashLoopTests
     public void A_skip_is_rejected_if_no_node_has_halted() => Play([], async (world, _) =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
 
             RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
                 world.Nodes["b"].Group().SkipAsync(new LogIndex(3), default, CancellationToken.None)
@@ -205,13 +205,13 @@ public sealed class CrashLoopTests
     // restart it forever.
     [Fact]
     public void A_failed_invariant_counts_like_a_crash() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, machine) =>
                 new MortalMachine(machine, static command => command == Lethal, static () => Invariant.Check(false));
             GraftNode node = await world.StartAsync("a");
-            await NodeWorld.WriteAsync(node, "one");
-            _ = NodeWorld.WriteAsync(node, Lethal);
+            await MemoryCluster.WriteAsync(node, "one");
+            _ = MemoryCluster.WriteAsync(node, Lethal);
             for (int end = 0; end < 4; end++)
             {
                 Assert.IsType<InvariantViolationException>(await node.Failed);
@@ -220,18 +220,18 @@ public sealed class CrashLoopTests
             }
 
             await world.World.UntilAsync(() => node.Group().Halted is not null, "it's held");
-            Assert.Equal("one", await NodeWorld.ReadAsync(node, ReadConsistency.Local));
+            Assert.Equal("one", await MemoryCluster.ReadAsync(node, ReadConsistency.Local));
         });
 
     [Fact]
     public void An_entry_that_takes_long_is_not_to_blame_for_kills_from_outside() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Task WaitAsync() => world.World.DelayAsync(TimeSpan.FromSeconds(4));
             world.Around = (_, machine) => new SlowMachine(machine, "slow", WaitAsync);
             GraftNode node = await world.StartAsync("a");
-            await NodeWorld.WriteAsync(node, "one");
-            _ = NodeWorld.WriteAsync(node, "slow");
+            await MemoryCluster.WriteAsync(node, "one");
+            _ = MemoryCluster.WriteAsync(node, "slow");
 
             for (int kill = 0; kill < 5; kill++)
             {
@@ -241,18 +241,18 @@ public sealed class CrashLoopTests
             }
 
             await world.World.UntilAsync(() => world.Machines["a"].Applied.Count == 2, "it's applied");
-            Assert.Equal("one,slow", await NodeWorld.ReadAsync(node));
+            Assert.Equal("one,slow", await MemoryCluster.ReadAsync(node));
         });
 
     [Fact]
     public void A_leader_that_delays_a_suspect_entry_steps_down() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Task WaitAsync() => world.World.DelayAsync(TimeSpan.FromSeconds(10));
             world.Around = (name, machine) => name == "a" ? new SlowMachine(machine, "slow", WaitAsync) : machine;
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
-            _ = NodeWorld.WriteAsync(world.Leader, "slow");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
+            _ = MemoryCluster.WriteAsync(world.Leader, "slow");
             for (int kill = 0; kill < 3; kill++)
             {
                 await world.World.DelayAsync(TimeSpan.FromSeconds(9));
@@ -264,28 +264,31 @@ public sealed class CrashLoopTests
                 .Nodes["a"]
                 .Group()
                 .TransferLeadershipAsync(world.Nodes["a"].Id, cancellation: TestContext.Current.CancellationToken);
-            await NodeWorld.WriteAsync(world.Nodes["b"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "two");
 
             Assert.False(world.Nodes["a"].Group().IsLeader);
             Assert.Equal(["one"], world.Machines["a"].Applied);
         });
 
-    private static async Task<GraftNode> KillAsync(NodeWorld world, string name)
+    private static async Task<GraftNode> KillAsync(MemoryCluster world, string name)
     {
-        MemoryDisk left = NodeWorld.CopyOf(world.Disks[name]);
+        MemoryDisk left = MemoryCluster.CopyOf(world.Disks[name]);
         world.Silence(name);
         world.Disks[name] = left;
         await world.StopAsync(name);
         return await world.StartAsync(name);
     }
 
-    private static bool AllHold(NodeWorld world, int nodes) =>
+    private static bool AllHold(MemoryCluster world, int nodes) =>
         world.Nodes.Count == nodes && world.Nodes.Values.All(static node => node.Group().Halted is not null);
 
     /// <param name="mortals">The nodes whose processes crash on the entry.</param>
     /// <param name="story">The scenario. It receives a copy of each such node's disk at each crash.</param>
-    private static void Play(char[] mortals, Func<NodeWorld, SortedDictionary<string, List<MemoryDisk>>, Task> story) =>
-        NodeWorld.Play(async world =>
+    private static void Play(
+        char[] mortals,
+        Func<MemoryCluster, SortedDictionary<string, List<MemoryDisk>>, Task> story
+    ) =>
+        MemoryCluster.Play(async world =>
         {
             SortedDictionary<string, List<MemoryDisk>> deaths = new(StringComparer.Ordinal);
             foreach (char name in mortals)
@@ -299,7 +302,7 @@ public sealed class CrashLoopTests
                     command => command == Lethal && deaths.ContainsKey(name),
                     () =>
                     {
-                        deaths[name].Add(NodeWorld.CopyOf(world.Disks[name]));
+                        deaths[name].Add(MemoryCluster.CopyOf(world.Disks[name]));
                         world.Silence(name);
                     }
                 );
@@ -308,7 +311,7 @@ public sealed class CrashLoopTests
 
     // Acts like systemd: restarts each crashed node with its disk as of the crash.
     private static async Task LiveOnAsync(
-        NodeWorld world,
+        MemoryCluster world,
         SortedDictionary<string, List<MemoryDisk>> deaths,
         Func<bool> isOver
     )

@@ -17,7 +17,7 @@ public sealed class CreatingGroupsTests
     [InlineData(2)]
     [InlineData(3)]
     public void Concurrent_creation_on_all_nodes_yields_one_group(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 Dictionary<string, TestMachine> machines = await StartAsync(world);
@@ -41,7 +41,7 @@ public sealed class CreatingGroupsTests
 
     [Fact]
     public void A_new_group_serves_at_once() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world);
             TimeSpan began = world.World.Time.Elapsed;
@@ -59,7 +59,7 @@ public sealed class CreatingGroupsTests
     [InlineData(false)]
     [InlineData(true)] // the entry that creates the group is compacted by then
     public void A_member_that_was_away_has_the_group_when_it_is_back(bool isCompacted) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> machines = await StartAsync(world);
             await world.StopAsync("c");
@@ -85,7 +85,7 @@ public sealed class CreatingGroupsTests
 
     [Fact]
     public void A_group_lives_through_restarts_of_all_and_is_not_created_again() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> machines = await StartAsync(world);
             GraftGroup group = await CreateAsync(world.Nodes["a"]);
@@ -112,7 +112,7 @@ public sealed class CreatingGroupsTests
     // The entry is committed, and the only node that has started the group is lost permanently.
     [Fact]
     public void A_group_started_by_one_lost_member_starts_on_the_others() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world);
             string first = world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
@@ -141,7 +141,7 @@ public sealed class CreatingGroupsTests
     [InlineData(5)]
     [InlineData(6)]
     public void A_deleted_group_is_not_recreated_after_a_crash(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 Dictionary<string, TestMachine> machines = await StartAsync(world);
@@ -155,7 +155,7 @@ public sealed class CreatingGroupsTests
                     await world.World.UntilAsync(
                         () =>
                             !ClusterRecovery
-                                .Inspect(killed[name] = NodeWorld.CopyOf(world.Disks[name]))
+                                .Inspect(killed[name] = MemoryCluster.CopyOf(world.Disks[name]))
                                 .Any(static state => state.Group == Second),
                         "it has left the log"
                     );
@@ -172,7 +172,7 @@ public sealed class CreatingGroupsTests
                     await world.World.DelayAsync(TimeSpan.FromSeconds(5));
                 }
 
-                await NodeWorld.WriteAsync(world.Nodes["b"], "x");
+                await MemoryCluster.WriteAsync(world.Nodes["b"], "x");
                 await world.World.DelayAsync(TimeSpan.FromSeconds(1));
                 Assert.Empty(machines);
             },
@@ -181,7 +181,7 @@ public sealed class CreatingGroupsTests
 
     [Fact]
     public void A_later_member_joins_a_created_group_that_it_names() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> machines = await StartAsync(world);
             GraftGroup group = await CreateAsync(world.Nodes["a"]);
@@ -196,7 +196,7 @@ public sealed class CreatingGroupsTests
 
     [Fact]
     public void A_later_member_joins_the_groups_that_were_created_before_it() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> machines = await StartAsync(world);
             GraftGroup group = await CreateAsync(world.Nodes["a"]);
@@ -212,7 +212,7 @@ public sealed class CreatingGroupsTests
     [InlineData(false)]
     [InlineData(true)]
     public void A_group_that_is_deleted_leaves_nothing_on_any_member(bool isAway) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> machines = await StartAsync(world);
             GraftGroup group = await CreateAsync(world.Nodes["a"]);
@@ -252,7 +252,7 @@ public sealed class CreatingGroupsTests
                 "all have heard of it"
             );
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-            Assert.Equal("1:z", await NodeWorld.WriteAsync(world.Nodes["c"], "z"));
+            Assert.Equal("1:z", await MemoryCluster.WriteAsync(world.Nodes["c"], "z"));
             foreach (string name in names)
             {
                 await world.StopAsync(name);
@@ -268,7 +268,7 @@ public sealed class CreatingGroupsTests
     [InlineData(false)]
     [InlineData(true)]
     public void A_witness_hears_that_a_group_was_deleted(bool comesLater) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine();
             world.Configure = (name, options) =>
@@ -303,7 +303,7 @@ public sealed class CreatingGroupsTests
 
     [Fact]
     public void Unknown_and_default_groups_cannot_be_deleted() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode node = await world.StartAsync("a");
 
@@ -319,7 +319,7 @@ public sealed class CreatingGroupsTests
     // The followers reply to heartbeats, so the leader keeps its role, but its entries become durable on no other node.
     [Fact]
     public void Group_creation_times_out_during_a_stuck_member_change() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             TimeSpan flush = TimeSpan.Zero;
             world.FlushTime = name =>
@@ -345,7 +345,7 @@ public sealed class CreatingGroupsTests
     private static Task<GraftGroup> CreateAsync(GraftNode node) =>
         node.CreateGroupAsync(Second, default, CancellationToken.None);
 
-    private static async Task<Dictionary<string, TestMachine>> StartAsync(NodeWorld world)
+    private static async Task<Dictionary<string, TestMachine>> StartAsync(MemoryCluster world)
     {
         Dictionary<string, TestMachine> machines = [];
         world.TrailingEntries = 0;

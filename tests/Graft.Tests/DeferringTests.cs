@@ -10,7 +10,7 @@ public sealed class DeferringTests
 
     [Fact]
     public void A_clock_that_is_a_year_ahead_costs_leadership_and_never_reaches_the_log() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new TestLog();
             world.Skews["b"] = Year;
@@ -21,14 +21,14 @@ public sealed class DeferringTests
             GraftNode ahead = world.Nodes["b"];
             await LeadAsync(world, ahead);
 
-            string written = await NodeWorld.WriteAsync(ahead, "by a leader that is ahead");
+            string written = await MemoryCluster.WriteAsync(ahead, "by a leader that is ahead");
 
             Assert.Equal("1:by a leader that is ahead", written);
             await world.World.UntilAsync(
                 () => world.Nodes.Values.Any(node => node != ahead && node.Group().IsLeader),
                 "another leads"
             );
-            await NodeWorld.WriteAsync(ahead, "by another");
+            await MemoryCluster.WriteAsync(ahead, "by another");
             DateTimeOffset now = world.World.Time.GetUtcNow();
             await world.World.UntilAsync(
                 () => world.Machines.Values.All(static machine => machine.Places.Count == 2),
@@ -45,14 +45,14 @@ public sealed class DeferringTests
 
     [Fact]
     public void A_leader_whose_clock_matches_the_majority_stays() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Skews["c"] = -Year;
             await world.StartThreeAsync();
             GraftNode leader = world.Leader;
             await LeadAsync(world, world.Nodes["b"]);
 
-            await NodeWorld.WriteAsync(leader, "x");
+            await MemoryCluster.WriteAsync(leader, "x");
             await world.World.DelayAsync(TimeSpan.FromSeconds(30));
 
             Assert.Same(world.Nodes["b"], world.Leader);
@@ -67,7 +67,7 @@ public sealed class DeferringTests
     [InlineData(5)]
     [InlineData(6)]
     public void Nodes_with_fast_clocks_do_not_trade_leadership(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 (world.Skews["c"], world.Skews["d"]) = (Year, Year);
@@ -90,7 +90,7 @@ public sealed class DeferringTests
     // Both clocks are ahead of the witnesses', and a witness cannot lead.
     [Fact]
     public void Of_two_fast_clocks_the_less_skewed_one_keeps_leading() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (world.Skews["a"], world.Skews["b"]) = (Year, TimeSpan.FromHours(1));
             world.Configure = static (name, options) =>
@@ -118,7 +118,7 @@ public sealed class DeferringTests
 
     [Fact]
     public void A_leader_with_a_fast_clock_stays_until_another_can_lead() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Skews["a"] = Year;
             await world.StartAsync("a");
@@ -131,7 +131,7 @@ public sealed class DeferringTests
             await world.World.DelayAsync(TimeSpan.FromMilliseconds(100));
 
             // The leader still has b's last clock reading, but cannot transfer leadership to anyone.
-            Task<string> write = NodeWorld.WriteAsync(world.Nodes["a"], "x");
+            Task<string> write = MemoryCluster.WriteAsync(world.Nodes["a"], "x");
             await world.World.DelayAsync(TimeSpan.FromMilliseconds(100));
             world.Network.Heal("a", "b");
 
@@ -163,7 +163,7 @@ public sealed class DeferringTests
             Assert.Equal("3:after", await cluster.Leader.WriteAsync("after"));
         });
 
-    private static async Task LeadAsync(NodeWorld world, GraftNode node)
+    private static async Task LeadAsync(MemoryCluster world, GraftNode node)
     {
         if (!node.Group().IsLeader)
         {

@@ -10,7 +10,7 @@ public sealed class FailedNodeTests
 
     [Fact]
     public void A_failed_leader_of_quiesced_groups_is_replaced() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var broken = new InvalidOperationException("The program can't make it.");
             string failing = "b";
@@ -29,7 +29,7 @@ public sealed class FailedNodeTests
             await world.StartThreeAsync();
             GraftNode node = world.Nodes[failing];
             await world.Leader.Group().TransferLeadershipAsync(node.Id, cancellation: CancellationToken.None);
-            await NodeWorld.WriteAsync(node, "before");
+            await MemoryCluster.WriteAsync(node, "before");
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
             Assert.True(node.Group().IsLeader);
 
@@ -41,7 +41,7 @@ public sealed class FailedNodeTests
                 .Roster.ChangeNowAsync(
                     new MembersRequest(MembershipChange.None.AddLearner(node.Id))
                     {
-                        Addresses = [(node.Id, NodeWorld.At(failing))],
+                        Addresses = [(node.Id, MemoryCluster.At(failing))],
                     }
                 );
             Assert.Same(broken, await node.Failed);
@@ -55,26 +55,26 @@ public sealed class FailedNodeTests
                 world.World.Time.Elapsed - failed < TimeSpan.FromSeconds(3),
                 $"{world.World.Time.Elapsed - failed}"
             );
-            Assert.Equal("2:after", await NodeWorld.WriteAsync(world.Nodes["a"], "after"));
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(world.Nodes["a"], "after"));
             Assert.Equal(
                 RejectReason.Stopping,
-                (await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(node, "nowhere"))).Reason
+                (await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(node, "nowhere"))).Reason
             );
             Assert.False(node.Group().IsLeader && !node.Group().Leadership.IsCancellationRequested);
         });
 
     [Fact]
     public void Forwarding_detects_a_leader_whose_group_has_stopped() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "before");
+            await MemoryCluster.WriteAsync(world.Leader, "before");
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
             GraftNode leader = world.Leader;
             leader.Runtime.Find(GraftNode.DefaultGroup)!.Abandon("The test says so.");
             GraftNode other = world.Nodes.Values.First(node => node != leader);
 
-            Assert.Equal("2:after", await NodeWorld.WriteAsync(other, "after"));
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(other, "after"));
 
             Assert.False(leader.Failed.IsCompleted);
         });

@@ -12,7 +12,7 @@ public sealed class FoundingTests
 {
     [Fact]
     public void A_wiped_node_does_not_bootstrap_while_its_cluster_runs() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (NodeId lost, ClusterId cluster) = (world.Nodes["a"].Id, world.Nodes["a"].Cluster);
@@ -41,7 +41,7 @@ public sealed class FoundingTests
     // Seed 435 of the full-node simulation.
     [Fact]
     public void A_directory_whose_identity_cannot_be_read_now_is_not_taken_for_an_empty_one() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var disk = new SimulatedDisk(new SeededRandom(1));
             var identity = new NodeIdentity(new ClusterId(7), new NodeId(1));
@@ -64,7 +64,7 @@ public sealed class FoundingTests
 
     [Fact]
     public void ForceNew_bootstraps_a_second_cluster_immediately() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             ClusterId cluster = world.Nodes["a"].Cluster;
@@ -83,7 +83,7 @@ public sealed class FoundingTests
 
     [Fact]
     public void Two_clusters_that_share_an_address_report_the_conflict() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (NodeId lost, ClusterId cluster) = (world.Nodes["a"].Id, world.Nodes["a"].Cluster);
@@ -97,7 +97,7 @@ public sealed class FoundingTests
                 "both clusters have noticed it"
             );
 
-            NodeAddress place = NodeWorld.At("a");
+            NodeAddress place = MemoryCluster.At("a");
             Assert.StartsWith(
                 $"Cluster {cluster} lists {place} as the address of its member {lost}, and ",
                 second.AddressConflict,
@@ -120,7 +120,7 @@ public sealed class FoundingTests
 
     [Fact]
     public void A_bootstrap_waits_longer_than_the_reconnect_backoff() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (_, options) => options.ForceNew = false;
             var limits = new EndpointOptions { Node = new NodeId(1), Incarnation = new Incarnation(1) };
@@ -129,12 +129,12 @@ public sealed class FoundingTests
 
             TimeSpan least = (limits.BackOffMax * 1.5) + limits.ConnectTimeout;
             Assert.InRange(world.World.Time.Elapsed, least, least + TimeSpan.FromSeconds(3));
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(world.Nodes["a"], "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(world.Nodes["a"], "x"));
         });
 
     [Fact]
     public void A_client_connection_does_not_prevent_a_bootstrap() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (_, options) => options.ForceNew = false;
             Task<GraftNode> founding = world.StartAsync("a");
@@ -145,7 +145,7 @@ public sealed class FoundingTests
                     .OpenAsync(
                         new CallConnectionOptions(),
                         world.Network.At("client"),
-                        NodeWorld.At("a"),
+                        MemoryCluster.At("a"),
                         world.World.Time,
                         CancellationToken.None
                     )
@@ -177,7 +177,7 @@ public sealed class FoundingTests
 
     [Fact]
     public void A_join_waits_until_a_seed_is_listening() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Task<GraftNode> joining = world.StartAsync("b", "a");
             await world.World.DelayAsync(TimeSpan.FromSeconds(20));
@@ -192,7 +192,7 @@ public sealed class FoundingTests
 
     [Fact]
     public void A_join_without_reachable_seeds_times_out() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new TestLog();
             world.Configure = (_, options) => (options.JoinTimeout, options.Logger) = (TimeSpan.FromSeconds(30), log);

@@ -24,7 +24,7 @@ public sealed class HaltedLeaderTests
     [Theory]
     [MemberData(nameof(Departures))]
     public void The_next_leader_is_the_node_that_can_apply_entries(string how, string halted) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world, halted);
             GraftNode healthy = world.Nodes[halted == "b" ? "c" : "b"];
@@ -36,12 +36,12 @@ public sealed class HaltedLeaderTests
 
             Assert.False(haltedLeads.IsCompleted);
             Assert.Equal(before.Next, (await healthy.Group().StatusAsync()).Term);
-            Assert.Equal("2:after", await NodeWorld.WriteAsync(healthy, "after"));
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(healthy, "after"));
         });
 
     [Fact]
     public void A_transfer_to_a_halted_node_is_refused_with_the_reason() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world, "b");
             GraftNode halted = world.Nodes["b"];
@@ -57,7 +57,7 @@ public sealed class HaltedLeaderTests
 
     [Fact]
     public void The_only_node_that_can_apply_entries_neither_steps_down_nor_is_removed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world, "b", "c");
 
@@ -70,12 +70,12 @@ public sealed class HaltedLeaderTests
 
             Assert.Contains("has halted", stepDown.Message, StringComparison.Ordinal);
             Assert.Contains("has halted", removal.Message, StringComparison.Ordinal);
-            Assert.Equal("2:after", await NodeWorld.WriteAsync(world.Nodes["a"], "after"));
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(world.Nodes["a"], "after"));
         });
 
     [Fact]
     public void A_leader_whose_clock_is_ahead_does_not_hand_over_to_a_halted_node() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var clocks = new List<SkewedTime>();
             world.Clock = time =>
@@ -90,7 +90,7 @@ public sealed class HaltedLeaderTests
             for (int i = 0; i < 15; i++)
             {
                 await world.World.DelayAsync(TimeSpan.FromSeconds(1));
-                await NodeWorld.WriteAsync(world.Nodes["a"], "x");
+                await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
             }
 
             Assert.Equal(before, (await world.Leader.Group().StatusAsync()).Term);
@@ -98,17 +98,17 @@ public sealed class HaltedLeaderTests
 
     [Fact]
     public void A_halted_node_with_the_only_complete_log_wins_and_hands_over_at_once() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world, "b");
             GraftNode healthy = world.Nodes["c"];
             world.Network.Cut("a", "c");
-            await NodeWorld.WriteAsync(world.Nodes["a"], "missed");
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "missed");
             world.Silence("a");
             TimeSpan crashed = world.World.Time.Elapsed;
             await world.World.UntilAsync(() => healthy.Group().Leader is null, "the leader is missed");
 
-            string answer = await NodeWorld.WriteAsync(healthy, "after");
+            string answer = await MemoryCluster.WriteAsync(healthy, "after");
 
             Assert.Equal("3:after", answer);
             Assert.True(healthy.Group().IsLeader);
@@ -117,29 +117,29 @@ public sealed class HaltedLeaderTests
 
     [Fact]
     public void Leadership_does_not_circulate_quickly_when_all_nodes_have_halted() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             Term before = (await world.Leader.Group().StatusAsync()).Term;
             world.Machines.Values.ToList().ForEach(static machine => machine.Poison = Poison);
 
-            await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, Poison));
+            await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.WriteAsync(world.Leader, Poison));
             await world.World.DelayAsync(TimeSpan.FromSeconds(8));
 
             Assert.InRange((await world.Leader.Group().StatusAsync()).Term.Value - before.Value, 0UL, 3UL);
         });
 
     // Starts three nodes, of which "a" leads, and halts the named followers.
-    private static async Task StartAsync(NodeWorld world, params string[] halted)
+    private static async Task StartAsync(MemoryCluster world, params string[] halted)
     {
         await world.StartThreeAsync();
         Array.ForEach(halted, name => world.Machines[name].Poison = Poison);
-        await NodeWorld.WriteAsync(world.Nodes["a"], Poison);
+        await MemoryCluster.WriteAsync(world.Nodes["a"], Poison);
         await world.World.DelayAsync(TimeSpan.FromMilliseconds(200));
         Assert.All(halted, name => Assert.NotNull(world.Nodes[name].Group().Halted));
     }
 
-    private static async Task DepartAsync(NodeWorld world, string how)
+    private static async Task DepartAsync(MemoryCluster world, string how)
     {
         GraftNode leader = world.Nodes["a"];
         switch (how)

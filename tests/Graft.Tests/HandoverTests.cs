@@ -86,12 +86,12 @@ public sealed class HandoverTests
 
     private static void Play(
         ulong seed,
-        Func<NodeWorld, Task> handOver,
+        Func<MemoryCluster, Task> handOver,
         TimeSpan flush = default,
-        Func<NodeWorld, Task>? before = null,
+        Func<MemoryCluster, Task>? before = null,
         TimeSpan? gapMax = null
     ) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 world.FlushTime = _ => flush;
@@ -127,7 +127,7 @@ public sealed class HandoverTests
                     {
                         try
                         {
-                            await NodeWorld.WriteAsync(node, "x");
+                            await MemoryCluster.WriteAsync(node, "x");
                             TimeSpan now = world.World.Time.Elapsed;
                             (gap, last) = (now - last > gap ? now - last : gap, now);
                         }

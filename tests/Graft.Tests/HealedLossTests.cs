@@ -14,7 +14,7 @@ public sealed class HealedLossTests
     [InlineData(false)]
     [InlineData(true)]
     public void A_repaired_node_votes_after_power_loss(bool isWrittenAfterHealing) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string damaged, string sound, string leader) = await StartAsync(world);
             await LoseLogAsync(world, damaged, leader);
@@ -26,7 +26,7 @@ public sealed class HealedLossTests
             );
             if (isWrittenAfterHealing)
             {
-                await NodeWorld.WriteAsync(world.Leader, "one more");
+                await MemoryCluster.WriteAsync(world.Leader, "one more");
                 await world.World.DelayAsync(TimeSpan.FromSeconds(5));
             }
 
@@ -42,7 +42,7 @@ public sealed class HealedLossTests
 
     [Fact]
     public void A_repaired_node_is_eligible_for_recovery_at_once() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string damaged, _, string leader) = await StartAsync(world);
             await LoseLogAsync(world, damaged, leader);
@@ -54,7 +54,7 @@ public sealed class HealedLossTests
     // The leader does not change, there are no writes, and the node has all entries.
     [Fact]
     public void An_unrecorded_repair_is_recorded_at_the_next_start() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string damaged, _, string leader) = await StartAsync(world);
             await LoseLogAsync(world, damaged, leader);
@@ -73,7 +73,7 @@ public sealed class HealedLossTests
     // The node was demoted to a learner after it joined, so its options do not reflect its role.
     [Fact]
     public void A_node_without_its_log_starts_though_its_seed_is_gone() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string damaged, _, string leader) = await StartAsync(world);
             await world.StartAsync("gone", leader);
@@ -88,12 +88,12 @@ public sealed class HealedLossTests
             Assert.Equal(NodeOrigin.Joined, world.Nodes[damaged].Origin);
         });
 
-    private static async Task<(string Damaged, string Sound, string Leader)> StartAsync(NodeWorld world)
+    private static async Task<(string Damaged, string Sound, string Leader)> StartAsync(MemoryCluster world)
     {
         await world.StartThreeAsync();
         for (int i = 0; i < 5; i++)
         {
-            await NodeWorld.WriteAsync(world.Leader, $"c{i}");
+            await MemoryCluster.WriteAsync(world.Leader, $"c{i}");
         }
 
         string[] followers =
@@ -104,7 +104,7 @@ public sealed class HealedLossTests
     }
 
     // Returns as soon as the node has reapplied all entries.
-    private static async Task LoseLogAsync(NodeWorld world, string damaged, string leader)
+    private static async Task LoseLogAsync(MemoryCluster world, string damaged, string leader)
     {
         await world.StopAsync(damaged);
         foreach (string file in world.Disks[damaged].ListFiles("log"))
@@ -137,11 +137,11 @@ public sealed class HealedLossTests
         log.Close();
     }
 
-    private static async Task CutPowerAsync(NodeWorld world)
+    private static async Task CutPowerAsync(MemoryCluster world)
     {
         Dictionary<string, MemoryDisk> left = world.Disks.ToDictionary(
             static pair => pair.Key,
-            static pair => NodeWorld.CopyOf(pair.Value)
+            static pair => MemoryCluster.CopyOf(pair.Value)
         );
         foreach (string name in world.Nodes.Keys.ToArray())
         {
@@ -154,9 +154,9 @@ public sealed class HealedLossTests
         }
     }
 
-    private static string? WhyUnfit(NodeWorld world, string name) =>
+    private static string? WhyUnfit(MemoryCluster world, string name) =>
         ClusterRecovery
-            .Inspect(NodeWorld.CopyOf(world.Disks[name]))
+            .Inspect(MemoryCluster.CopyOf(world.Disks[name]))
             .Single(static state => state.Group == GraftNode.DefaultGroup)
             .WhyNot;
 }

@@ -271,7 +271,7 @@ public sealed class HostingTests
 
     [Fact]
     public void The_client_limit_does_not_apply_to_members() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (_, options) => options.ClientConnectionsMax = 1;
             await world.StartAsync("a");
@@ -283,7 +283,7 @@ public sealed class HostingTests
             GraftNode again = await world.StartAsync("b");
 
             Assert.Equal(RefusalCode.Busy, busy.Refusal.Code);
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(again, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(again, "x"));
 
             // A joining node counts as a client until it is a member.
             Task<GraftNode> joining = world.StartAsync("c", "a");
@@ -300,12 +300,12 @@ public sealed class HostingTests
         return options;
     }
 
-    private static Task<CallConnection> OpenAsync(NodeWorld world) =>
+    private static Task<CallConnection> OpenAsync(MemoryCluster world) =>
         CallConnection
             .OpenAsync(
                 new CallConnectionOptions(),
                 world.Network.At("client"),
-                NodeWorld.At("a"),
+                MemoryCluster.At("a"),
                 world.World.Time,
                 CancellationToken.None
             )

@@ -8,10 +8,10 @@ public sealed class IdleHealingTests
     // The node does not campaign and knows no peers, so it sends no messages.
     [Fact]
     public void A_quiesced_leader_repairs_a_wiped_bootstrap_node() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "c0");
+            await MemoryCluster.WriteAsync(world.Leader, "c0");
             await LoseLogAsync(world, "a");
             await world.World.UntilAsync(
                 () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
@@ -28,7 +28,7 @@ public sealed class IdleHealingTests
     [InlineData(MemberKind.Voter)]
     [InlineData(MemberKind.Learner)]
     public void A_node_that_lost_its_log_keeps_its_role(MemberKind cameAs) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             world.Configure = (_, options) => options.JoinAs = cameAs;
@@ -40,7 +40,7 @@ public sealed class IdleHealingTests
                         ? MembershipChange.None.Demote(changed.Id)
                         : MembershipChange.None.Promote(changed.Id)
                 );
-            await NodeWorld.WriteAsync(world.Leader, "c0");
+            await MemoryCluster.WriteAsync(world.Leader, "c0");
             await LoseLogAsync(world, "d");
             TimeSpan began = world.World.Time.Elapsed;
 
@@ -53,7 +53,7 @@ public sealed class IdleHealingTests
             await world.World.UntilAsync(() => world.Machines["d"].Applied.Count == 1, "it has everything again");
         });
 
-    private static async Task LoseLogAsync(NodeWorld world, string name)
+    private static async Task LoseLogAsync(MemoryCluster world, string name)
     {
         await world.StopAsync(name);
         foreach (string file in world.Disks[name].ListFiles("log"))

@@ -15,7 +15,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void An_interrupted_bootstrap_completes_at_the_next_start() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HaveGroups(world);
             world.Disks["a"] = new MemoryDisk();
@@ -40,7 +40,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void The_bootstrap_node_creates_groups_configured_later() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await world.StopAsync("a");
@@ -54,7 +54,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void An_interrupted_join_resumes_at_the_next_start() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HaveGroups(world, "a");
             await world.StartAsync("a");
@@ -77,7 +77,7 @@ public sealed class JoiningTests
     public void A_join_interrupted_by_a_crash_resumes_at_another_address()
     {
         int voterAt = 0;
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode founder = await world.StartAsync("a");
             Task<GraftNode> joining = world.StartAsync("b", "a");
@@ -91,7 +91,7 @@ public sealed class JoiningTests
 
         for (int steps = 0; steps < 120; steps += 3)
         {
-            NodeWorld.Play(async world =>
+            MemoryCluster.Play(async world =>
             {
                 await world.StartAsync("a");
                 Task<GraftNode> first = world.StartAsync("b", "a");
@@ -101,12 +101,12 @@ public sealed class JoiningTests
                     await Task.Yield();
                 }
 
-                world.Disks["c"] = NodeWorld.CopyOf(world.Disks["b"]);
+                world.Disks["c"] = MemoryCluster.CopyOf(world.Disks["b"]);
                 world.Network.Cut("a", "b");
 
                 GraftNode second = await world.StartAsync("c", "a");
 
-                Assert.Equal("1:x", await NodeWorld.WriteAsync(second, "x"));
+                Assert.Equal("1:x", await MemoryCluster.WriteAsync(second, "x"));
                 await Task.WhenAny(first);
             });
         }
@@ -114,7 +114,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void A_nonexistent_group_does_not_block_startup() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await world.StartAsync("b", "a");
@@ -125,7 +125,7 @@ public sealed class JoiningTests
 
             GraftNode again = await world.StartAsync("b", "a");
 
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(again, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(again, "x"));
             await world.World.DelayAsync(TimeSpan.FromMinutes(6));
             Assert.Equal(2, log.Lines.Count(static line => line.Id == 1216));
             Assert.False(again.Failed.IsCompleted);
@@ -133,7 +133,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void A_node_joins_all_groups_through_whatever_member_it_knows() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HaveGroups(world);
             world.Configure += static (_, options) => options.JoinTimeout = TimeSpan.FromSeconds(20);
@@ -151,7 +151,7 @@ public sealed class JoiningTests
     [InlineData(6.5)]
     [InlineData(60)]
     public void A_join_works_with_long_election_timeouts(double seconds) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = (_, options) =>
                 (options.ElectionTimeout, options.DefaultTimeout) = (
@@ -163,12 +163,12 @@ public sealed class JoiningTests
             GraftNode joined = await world.StartAsync("b", "a");
             await world.World.DelayAsync(TimeSpan.FromMinutes(5));
 
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(joined, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(joined, "x"));
         });
 
     [Fact]
     public void A_join_ends_when_the_node_fails_while_it_waits() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HaveGroups(world, "b");
             var broken = new InvalidOperationException("The program can't make it.");
@@ -197,7 +197,7 @@ public sealed class JoiningTests
                 .Roster.ChangeNowAsync(
                     new MembersRequest(MembershipChange.None.AddLearner(joiner))
                     {
-                        Addresses = [(joiner, NodeWorld.At("b"))],
+                        Addresses = [(joiner, MemoryCluster.At("b"))],
                     }
                 );
 
@@ -210,7 +210,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void A_witness_logs_why_it_waits_for_more_voters() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new TestLog();
             world.Configure = (name, options) =>
@@ -235,7 +235,7 @@ public sealed class JoiningTests
     // A witness stores no payloads, and member addresses are in the payloads.
     [Fact]
     public void A_node_joins_through_a_witness_that_the_leader_has_connected_to() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (name, options) =>
                 options.JoinAs = name == "w" ? MemberKind.Witness : MemberKind.Voter;
@@ -259,7 +259,7 @@ public sealed class JoiningTests
 
     [Fact]
     public void A_slow_state_machine_factory_blocks_no_other_thread() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode? node = null;
             bool isFree = false;
@@ -279,7 +279,7 @@ public sealed class JoiningTests
             Assert.True(isFree);
         });
 
-    private static void HaveGroups(NodeWorld world, params string[] names)
+    private static void HaveGroups(MemoryCluster world, params string[] names)
     {
         world.Others = static (_, _) => new TestMachine();
         world.Configure = (name, options) =>

@@ -96,7 +96,7 @@ public sealed class LeadershipTokenTests
     [InlineData(0)]
     [InlineData(20)] // The group is quiescent by then, if the timeouts allow it.
     public void The_token_ends_before_followers_with_a_shorter_election_timeout_elect_another_leader(int idleSeconds) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (name, options) =>
                 options.ElectionTimeout = TimeSpan.FromMilliseconds(name == "a" ? 2000 : 500);

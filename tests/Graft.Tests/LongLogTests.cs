@@ -13,7 +13,7 @@ public sealed class LongLogTests
     [InlineData(64 << 20, 10_000)]
     [InlineData(1 << 20, 1_000_000)]
     public void Segment_count_is_bounded(long snapshotLogBytes, ulong trailingEntries) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, _) => new CountingMachine();
             world.Configure = (_, options) =>
@@ -37,7 +37,7 @@ public sealed class LongLogTests
 
     [Fact]
     public void A_few_large_entries_trigger_compaction() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             const int LogBytes = 2 << 20;
             world.Around = static (_, _) => new CountingMachine();
@@ -54,7 +54,7 @@ public sealed class LongLogTests
                 }
 
                 await node.Group().TakeSnapshotAsync();
-                await NodeWorld.WriteAsync(node, "lets the log go on");
+                await MemoryCluster.WriteAsync(node, "lets the log go on");
                 EntryPage oldest = await node.Group().ReadEntriesAsync(new LogIndex(1), cancellation: default);
 
                 // Only the needed segments, the active one and spares remain.

@@ -17,7 +17,7 @@ public sealed class LostGroupsTests
     [InlineData(1, true)]
     [InlineData(2, true)]
     public void Repaired_nodes_can_start_a_new_group(int damaged, bool isWhole) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine();
             int written = await StartAsync(world);
@@ -45,7 +45,7 @@ public sealed class LostGroupsTests
     // Only the leader and the recovered node are running, so the new group needs both.
     [Fact]
     public void A_group_opened_during_repair_can_be_bootstrapped_later() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine();
             await StartAsync(world);
@@ -68,7 +68,7 @@ public sealed class LostGroupsTests
     // application knows only the default group.
     [Fact]
     public void A_lost_group_stays_lost_until_its_leader_restores_it() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HashSet<string> without = [];
             Dictionary<string, TestMachine> machines = [];
@@ -106,13 +106,13 @@ public sealed class LostGroupsTests
     // A witness has no state that lists groups, so it asks another member. The new group needs its vote.
     [Fact]
     public void A_witness_that_was_damaged_once_votes_in_another_group() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine();
             world.Configure = static (name, options) =>
                 options.JoinAs = name == "c" ? MemberKind.Witness : MemberKind.Voter;
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "x");
+            await MemoryCluster.WriteAsync(world.Leader, "x");
             await world.StopAsync("c");
             Damage(world.Disks["c"], isWhole: true);
             await world.StartAsync("c", "a");
@@ -130,7 +130,7 @@ public sealed class LostGroupsTests
     // The node is configured as the bootstrap node, and its log no longer records that the default group exists.
     [Fact]
     public void A_lost_log_does_not_recreate_the_default_group() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             int written = await StartAsync(world);
             await world.StopAsync("a");
@@ -143,13 +143,13 @@ public sealed class LostGroupsTests
             Assert.Equal($"{written + 1}:x", await WriteAsync(first, "x"));
         });
 
-    private static async Task<int> StartAsync(NodeWorld world)
+    private static async Task<int> StartAsync(MemoryCluster world)
     {
         const int Written = 40;
         await world.StartThreeAsync();
         for (int i = 0; i < Written; i++)
         {
-            await NodeWorld.WriteAsync(world.Leader, $"c{i}");
+            await MemoryCluster.WriteAsync(world.Leader, $"c{i}");
         }
 
         await world.World.UntilAsync(
@@ -159,13 +159,13 @@ public sealed class LostGroupsTests
         return Written;
     }
 
-    private static async Task RestartAsync(NodeWorld world, string name)
+    private static async Task RestartAsync(MemoryCluster world, string name)
     {
         await world.StopAsync(name);
         await world.StartAsync(name, "a");
     }
 
-    private static string LeaderOf(NodeWorld world) =>
+    private static string LeaderOf(MemoryCluster world) =>
         world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
 
     private static async Task<string> WriteAsync(GraftGroup group, string command)

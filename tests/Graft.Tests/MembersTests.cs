@@ -11,7 +11,7 @@ public sealed class MembersTests
 {
     [Fact]
     public void A_plan_says_what_a_change_would_do_and_changes_nothing() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             NodeId gone = Follower(world).Id;
@@ -35,7 +35,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_plan_is_rejected_if_the_configuration_has_changed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             Roster roster = Follower(world).Group().Roster;
@@ -62,7 +62,7 @@ public sealed class MembersTests
 
     [Fact]
     public void Several_members_change_in_one_step_and_all_or_none_of_them() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             world.Configure = (_, options) => options.JoinAs = MemberKind.Learner;
@@ -98,7 +98,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_change_without_a_reachable_quorum_requires_force() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string[] followers = [.. world.Nodes.Where(pair => !pair.Value.Group().IsLeader).Select(pair => pair.Key)];
@@ -141,7 +141,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_leader_that_is_demoted_or_removed_hands_leadership_over_first() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             GraftNode first = world.Leader;
@@ -165,12 +165,12 @@ public sealed class MembersTests
                 world.World.Time.Elapsed - began < TimeSpan.FromSeconds(1),
                 $"{world.World.Time.Elapsed - began}"
             );
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(first, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(first, "x"));
         });
 
     [Fact]
     public void A_removed_node_is_notified_and_does_not_disrupt_the_group() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             GraftNode gone = Follower(world);
@@ -191,13 +191,13 @@ public sealed class MembersTests
             );
             Assert.Equal(RejectReason.Removed, refused.Reason);
             Assert.Contains("was removed", refused.Message, StringComparison.Ordinal);
-            refused = await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(gone, "x"));
+            refused = await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(gone, "x"));
             Assert.Equal(RejectReason.Removed, refused.Reason);
         });
 
     [Fact]
     public void A_removed_node_stops_if_asked_to() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             GraftNode gone = Follower(world);
@@ -215,7 +215,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_node_removed_while_down_finds_out_and_can_be_readded() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string name = world.Nodes.First(pair => !pair.Value.Group().IsLeader).Key;
@@ -235,7 +235,7 @@ public sealed class MembersTests
             await world
                 .Leader.Group()
                 .Roster.ChangeNowAsync(
-                    new MembersRequest(MembershipChange.None.Add(gone)) { Addresses = [(gone, NodeWorld.At(name))] }
+                    new MembersRequest(MembershipChange.None.Add(gone)) { Addresses = [(gone, MemoryCluster.At(name))] }
                 );
             await world.World.UntilAsync(
                 () => back.Group().Members.Find(gone) is { Role: MemberRole.Voter } && back.Group().Leader is not null,
@@ -245,7 +245,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_node_learns_of_its_removal_from_its_peers_successors() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             NodeId gone = world.Nodes["c"].Id;
@@ -276,7 +276,7 @@ public sealed class MembersTests
 
     [Fact]
     public void One_node_takes_the_place_of_another_once_it_has_caught_up() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await WriteManyAsync(world.Leader, 50);
@@ -305,7 +305,7 @@ public sealed class MembersTests
 
     [Fact]
     public void Catching_up_is_followed_through_the_snapshot_and_the_log() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.TrailingEntries = 0;
             var seen = new List<CatchUpProgress>();
@@ -313,7 +313,7 @@ public sealed class MembersTests
             string large = new('x', 100_000);
             for (int i = 0; i < 20; i++)
             {
-                await NodeWorld.WriteAsync(founder, $"{large}{i}");
+                await MemoryCluster.WriteAsync(founder, $"{large}{i}");
             }
 
             await founder.Group().TakeSnapshotAsync();
@@ -332,7 +332,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_node_restarted_at_a_new_address_announces_it() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string name = world.Nodes.First(pair => !pair.Value.Group().IsLeader).Key;
@@ -348,12 +348,12 @@ public sealed class MembersTests
                 Assert.True(world.World.Time.Elapsed < TimeSpan.FromMinutes(2), "Nobody was told.");
             }
 
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(back, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(back, "x"));
         });
 
     [Fact]
     public void An_operator_can_change_only_a_members_address() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             Roster roster = Follower(world).Group().Roster;
@@ -372,7 +372,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_node_that_leaves_when_it_stops_is_gone_and_the_last_voter_stays() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = (_, options) => options.LeaveOnStop = true;
             await world.StartThreeAsync();
@@ -393,7 +393,7 @@ public sealed class MembersTests
                     "somebody leads"
                 );
                 Assert.Equal(left, world.Leader.Group().Members.Members.Length);
-                await NodeWorld.WriteAsync(world.Leader, $"{left}");
+                await MemoryCluster.WriteAsync(world.Leader, $"{left}");
             }
 
             GraftNode last = world.Leader;
@@ -403,7 +403,7 @@ public sealed class MembersTests
 
     [Fact]
     public void A_node_that_cannot_leave_in_time_stops_all_the_same() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = (_, options) =>
                 (options.LeaveOnStop, options.LeaveTimeout) = (true, TimeSpan.FromSeconds(3));
@@ -430,7 +430,7 @@ public sealed class MembersTests
     [InlineData(5)]
     [InlineData(6)]
     public void Members_change_while_connections_break_and_nothing_is_lost(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 var random = new SeededRandom(seed);
@@ -447,7 +447,7 @@ public sealed class MembersTests
                             .Roster.ChangeNowAsync(new MembersRequest(Draw(world, random)), TimeSpan.FromSeconds(5))
                     );
                     string command = $"c{round}";
-                    Task<Exception?> write = TryAsync(NodeWorld.WriteAsync(Any(world, random), command));
+                    Task<Exception?> write = TryAsync(MemoryCluster.WriteAsync(Any(world, random), command));
                     await world.World.DelayAsync(TimeSpan.FromMilliseconds(random.Next(0, 30)));
                     string[] names = [.. world.Nodes.Keys];
                     world.Network.Reset(names[random.Next(0, 3)], names[random.Next(0, 3)]);
@@ -468,7 +468,7 @@ public sealed class MembersTests
                     "one leads"
                 );
                 GraftNode leader = world.Leader;
-                await NodeWorld.WriteAsync(leader, "last");
+                await MemoryCluster.WriteAsync(leader, "last");
                 foreach ((string name, GraftNode node) in world.Nodes)
                 {
                     Assert.False(node.Failed.IsCompleted, $"{name} has failed.");
@@ -485,10 +485,10 @@ public sealed class MembersTests
             seed
         );
 
-    private static GraftNode Any(NodeWorld world, SeededRandom random) =>
+    private static GraftNode Any(MemoryCluster world, SeededRandom random) =>
         world.Nodes.Values.ElementAt(random.Next(0, world.Nodes.Count - 1));
 
-    private static MembershipChange Draw(NodeWorld world, SeededRandom random)
+    private static MembershipChange Draw(MemoryCluster world, SeededRandom random)
     {
         NodeId one = Any(world, random).Id;
         NodeId other = Any(world, random).Id;
@@ -514,10 +514,10 @@ public sealed class MembersTests
         }
     }
 
-    private static GraftNode Follower(NodeWorld world) =>
+    private static GraftNode Follower(MemoryCluster world) =>
         world.Nodes.Values.First(node => !node.Group().IsLeader && node.Group().Leader is not null);
 
-    private static async Task FollowToEndAsync(NodeWorld world, NodeId node)
+    private static async Task FollowToEndAsync(MemoryCluster world, NodeId node)
     {
         await foreach (CatchUpProgress step in world.Leader.Group().Roster.FollowAsync(node, CancellationToken.None))
         {

@@ -15,7 +15,7 @@ public sealed partial class MemoryTests
 
     [Fact]
     public void Groups_whose_state_machines_have_stopped_stop_no_other_group() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (name, _) => new TestMachine { Poison = name == "a" ? null : Poison };
             world.Configure = static (_, options) =>
@@ -34,7 +34,7 @@ public sealed partial class MemoryTests
                 }
             }
 
-            Assert.Equal("1:one", await NodeWorld.WriteAsync(world.Nodes["a"], "one"));
+            Assert.Equal("1:one", await MemoryCluster.WriteAsync(world.Nodes["a"], "one"));
 
             await world.World.DelayAsync(TimeSpan.FromSeconds(5));
             Assert.All(world.Nodes.Values, static node => Assert.InRange(node.Runtime.EntryMemoryBytes, 0, Budget));
@@ -56,7 +56,7 @@ public sealed partial class MemoryTests
         {
             Node = new NodeId(1),
             Incarnation = new Incarnation(1),
-            Listen = NodeWorld.At("a"),
+            Listen = MemoryCluster.At("a"),
             ReceivedBytesMax = options.ReceivedBytesMax,
         };
         (string Setting, long Bytes, int Times)[] limits =

@@ -10,7 +10,7 @@ public sealed class NeededLogTests
 
     [Fact]
     public void Retained_entries_survive_snapshots_and_restarts() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var needed = new LogIndex(5);
             world.TrailingEntries = 0;
@@ -34,7 +34,7 @@ public sealed class NeededLogTests
 
     [Fact]
     public void The_segment_limit_overrides_log_retention() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, _) => new CountingMachine();
             world.NeedsAbove = static _ => default;
@@ -53,10 +53,10 @@ public sealed class NeededLogTests
 
     [Fact]
     public void The_newest_snapshot_can_be_read() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode node = await world.StartAsync("a");
-            await NodeWorld.WriteAsync(node, "one");
+            await MemoryCluster.WriteAsync(node, "one");
             EntryId last = await node.Group().TakeSnapshotAsync();
 
             using SnapshotReader? snapshot = await node.Group().OpenSnapshotAsync();
@@ -68,7 +68,7 @@ public sealed class NeededLogTests
     {
         for (int i = 0; i < 10; i++)
         {
-            await NodeWorld.WriteAsync(node, "more");
+            await MemoryCluster.WriteAsync(node, "more");
         }
 
         await node.Group().TakeSnapshotAsync();

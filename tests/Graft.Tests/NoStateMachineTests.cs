@@ -5,13 +5,13 @@ public sealed class NoStateMachineTests
 {
     [Fact]
     public void A_node_without_a_state_machine_rejects_commands() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, _) => new NoStateMachine();
             await world.StartThreeAsync();
 
             RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
-                NodeWorld.WriteAsync(world.Nodes["b"], "x")
+                MemoryCluster.WriteAsync(world.Nodes["b"], "x")
             );
 
             Assert.Contains("Register one with AddGraft", refused.Message, StringComparison.Ordinal);
@@ -20,7 +20,7 @@ public sealed class NoStateMachineTests
 
     [Fact]
     public void A_command_that_came_before_its_node_led_stays_out_of_the_log_too() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, _) => new NoStateMachine();
             await world.StartAsync("a");
@@ -28,7 +28,7 @@ public sealed class NoStateMachineTests
             GraftNode node = await world.StartAsync("a");
             Assert.False(node.Group().IsLeader);
 
-            await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(node, "x"));
+            await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(node, "x"));
 
             Assert.True(node.Group().IsLeader);
             Assert.Null(node.Group().Halted);
@@ -36,7 +36,7 @@ public sealed class NoStateMachineTests
 
     [Fact]
     public void A_state_machine_can_be_added_later() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             bool isNew = false;
             world.Around = (_, machine) => isNew ? machine : new NoStateMachine();
@@ -53,12 +53,12 @@ public sealed class NoStateMachineTests
                 ((string[])["a", "b", "c"]).Select(name => world.StartAsync(name)).ToArray()
             );
 
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(nodes[2], "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(nodes[2], "x"));
         });
 
     [Fact]
     public void LeadAsync_completes_when_the_node_becomes_leader() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string first = world.Nodes.Single(node => node.Value.Group().IsLeader).Key;
@@ -83,7 +83,7 @@ public sealed class NoStateMachineTests
 
     [Fact]
     public void LeadAsync_fails_when_the_node_stops() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string follower = world.Nodes.First(node => !node.Value.Group().IsLeader).Key;

@@ -7,13 +7,13 @@ public sealed class NodeTests
 {
     [Fact]
     public void Joined_nodes_reach_the_same_state() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
 
             for (int i = 0; i < 20; i++)
             {
-                await NodeWorld.WriteAsync(world.Leader, $"c{i}");
+                await MemoryCluster.WriteAsync(world.Leader, $"c{i}");
             }
 
             await world.World.UntilAsync(
@@ -26,7 +26,7 @@ public sealed class NodeTests
 
     [Fact]
     public void Any_node_takes_a_write_and_answers_a_linearizable_read() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
 
@@ -34,27 +34,27 @@ public sealed class NodeTests
             foreach (GraftNode node in world.Nodes.Values)
             {
                 string written = $"by {node.Id}";
-                Assert.Equal($"{++count}:{written}", await NodeWorld.WriteAsync(node, written));
+                Assert.Equal($"{++count}:{written}", await MemoryCluster.WriteAsync(node, written));
                 Assert.All(world.Nodes.Values, each => Assert.NotNull(each));
                 foreach (GraftNode reader in world.Nodes.Values)
                 {
-                    Assert.EndsWith(written, await NodeWorld.ReadAsync(reader), StringComparison.Ordinal);
+                    Assert.EndsWith(written, await MemoryCluster.ReadAsync(reader), StringComparison.Ordinal);
                 }
             }
         });
 
     [Fact]
     public void A_graceful_leader_stop_hands_over_and_writes_continue() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string leader = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
-            await NodeWorld.WriteAsync(world.Leader, "before");
+            await MemoryCluster.WriteAsync(world.Leader, "before");
 
             await world.StopAsync(leader);
             TimeSpan stopped = world.World.Time.Elapsed;
             GraftNode other = world.Nodes.Values.First();
-            await NodeWorld.WriteAsync(other, "after");
+            await MemoryCluster.WriteAsync(other, "after");
 
             Assert.True(
                 world.World.Time.Elapsed - stopped < TimeSpan.FromMilliseconds(200),
@@ -66,7 +66,7 @@ public sealed class NodeTests
     // election.
     [Fact]
     public void Leadership_passes_to_a_node_that_has_never_spoken_to_the_other_followers() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await world.StopAsync("c");
@@ -82,7 +82,7 @@ public sealed class NodeTests
 
     [Fact]
     public void Any_node_can_request_a_leadership_transfer() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             foreach (GraftNode asked in world.Nodes.Values)
@@ -114,33 +114,33 @@ public sealed class NodeTests
 
     [Fact]
     public void A_restarted_node_keeps_its_identity() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             NodeId before = world.Nodes["c"].Id;
             await world.StopAsync("c");
-            await NodeWorld.WriteAsync(world.Nodes["a"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "two");
 
             GraftNode again = await world.StartAsync("c", "a");
 
             Assert.Equal(before, again.Id);
-            Assert.Equal("one,two", await NodeWorld.ReadAsync(again));
+            Assert.Equal("one,two", await MemoryCluster.ReadAsync(again));
             Assert.Equal(3, again.Group().Members.Members.Length);
         });
 
     [Fact]
     public void A_forwarded_write_applies_once_if_its_reply_is_lost() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string leader = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
             string follower = world.Nodes.Keys.First(name => name != leader);
-            await NodeWorld.WriteAsync(world.Nodes[follower], "first");
+            await MemoryCluster.WriteAsync(world.Nodes[follower], "first");
 
             for (int i = 0; i < 10; i++)
             {
-                Task<string> write = NodeWorld.WriteAsync(world.Nodes[follower], $"c{i}");
+                Task<string> write = MemoryCluster.WriteAsync(world.Nodes[follower], $"c{i}");
                 await world.World.DelayAsync(TimeSpan.FromMilliseconds(i));
                 world.Network.Reset(leader, follower);
                 await write;
@@ -154,7 +154,7 @@ public sealed class NodeTests
     [InlineData(true)]
     [InlineData(false)] // the node has not yet opened its session with the group
     public void A_forwarded_write_follows_a_new_leader(bool hasWritten) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await world.StartAsync("d", "a");
@@ -164,7 +164,7 @@ public sealed class NodeTests
             GraftNode node = world.Nodes[others[0]];
             if (hasWritten)
             {
-                await NodeWorld.WriteAsync(node, "first");
+                await MemoryCluster.WriteAsync(node, "first");
             }
 
             foreach (string other in others[1..])
@@ -178,10 +178,10 @@ public sealed class NodeTests
                 .Roster.ChangeNowAsync(
                     new MembersRequest(MembershipChange.None.AddLearner(new NodeId(9)))
                     {
-                        Addresses = [(new NodeId(9), NodeWorld.At("x"))],
+                        Addresses = [(new NodeId(9), MemoryCluster.At("x"))],
                     }
                 );
-            Assert.EndsWith(":x", await NodeWorld.WriteAsync(node, "x"), StringComparison.Ordinal);
+            Assert.EndsWith(":x", await MemoryCluster.WriteAsync(node, "x"), StringComparison.Ordinal);
             await listing;
             try
             {
@@ -198,13 +198,13 @@ public sealed class NodeTests
             );
 
             // The result came from the leader. This node applies the write once it learns of the commit.
-            await NodeWorld.ReadAsync(node);
+            await MemoryCluster.ReadAsync(node);
             Assert.Single(world.Machines[others[0]].Applied, "x");
         });
 
     [Fact]
     public void A_removed_member_stays_out_and_the_others_continue() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string leader = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
@@ -216,7 +216,7 @@ public sealed class NodeTests
             await world.World.DelayAsync(TimeSpan.FromSeconds(5));
 
             Assert.Equal(2, world.Leader.Group().Members.Members.Length);
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(world.Leader, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(world.Leader, "x"));
             Assert.Empty(world.Machines[gone].Applied);
         });
 
@@ -224,10 +224,10 @@ public sealed class NodeTests
     // disk.
     [Fact]
     public void A_restarted_node_drops_the_end_of_its_log_that_its_leader_lacks() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "kept");
+            await MemoryCluster.WriteAsync(world.Leader, "kept");
             string deposed = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
             foreach (string other in world.Nodes.Keys.Where(name => name != deposed))
             {
@@ -237,7 +237,7 @@ public sealed class NodeTests
             for (int i = 0; i < 3; i++)
             {
                 await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
-                    NodeWorld.WriteAsync(
+                    MemoryCluster.WriteAsync(
                         world.Nodes[deposed],
                         $"lost{i}",
                         new WriteOptions { Timeout = TimeSpan.FromMilliseconds(20) }
@@ -248,7 +248,7 @@ public sealed class NodeTests
             await world.StopAsync(deposed);
             foreach (GraftNode other in world.Nodes.Values)
             {
-                await NodeWorld.WriteAsync(other, "won");
+                await MemoryCluster.WriteAsync(other, "won");
             }
 
             foreach (string other in world.Nodes.Keys)
@@ -263,12 +263,12 @@ public sealed class NodeTests
             );
 
             Assert.False(back.Failed.IsCompleted, back.Failed.IsCompleted ? (await back.Failed)?.ToString() : "");
-            Assert.Equal("kept,won,won", await NodeWorld.ReadAsync(back));
+            Assert.Equal("kept,won,won", await MemoryCluster.ReadAsync(back));
         });
 
     [Fact]
     public void An_unknown_outcome_is_resolved_by_the_log() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string leader = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
@@ -279,9 +279,9 @@ public sealed class NodeTests
             }
 
             UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
-                NodeWorld.WriteAsync(old, "lost", new WriteOptions { Timeout = TimeSpan.FromSeconds(1) })
+                MemoryCluster.WriteAsync(old, "lost", new WriteOptions { Timeout = TimeSpan.FromSeconds(1) })
             );
-            await NodeWorld.WriteAsync(world.Nodes.First(pair => pair.Key != leader).Value, "won");
+            await MemoryCluster.WriteAsync(world.Nodes.First(pair => pair.Key != leader).Value, "won");
             foreach (string other in world.Nodes.Keys.Where(name => name != leader))
             {
                 world.Network.Heal(leader, other);
@@ -296,11 +296,11 @@ public sealed class NodeTests
     // Found by stopping processes during writes: an already fetched snapshot was abandoned.
     [Fact]
     public void A_node_takes_one_snapshot_after_another_and_stops_in_order() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.TrailingEntries = 0;
             GraftNode founder = await world.StartAsync("a");
-            await NodeWorld.WriteAsync(founder, "one");
+            await MemoryCluster.WriteAsync(founder, "one");
             await founder.Group().TakeSnapshotAsync();
             GraftNode late = await world.StartAsync("b", "a");
             await world.StartAsync("c", "a");
@@ -308,7 +308,7 @@ public sealed class NodeTests
 
             world.Network.Cut("a", "b");
             world.Network.Cut("c", "b");
-            await NodeWorld.WriteAsync(founder, "two");
+            await MemoryCluster.WriteAsync(founder, "two");
             await founder.Group().TakeSnapshotAsync();
             world.Network.Heal("a", "b");
             world.Network.Heal("c", "b");

@@ -13,11 +13,11 @@ public sealed class OldCopyTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     public void A_stale_directory_is_rejected(bool isRestartedSince, bool isLeaderGone) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string node, string leader) = await StartAsync(world);
-            MemoryDisk copy = NodeWorld.CopyOf(world.Disks[node]);
-            await NodeWorld.WriteAsync(world.Leader, "since");
+            MemoryDisk copy = MemoryCluster.CopyOf(world.Disks[node]);
+            await MemoryCluster.WriteAsync(world.Leader, "since");
             await world.World.UntilAsync(
                 () => world.Machines[node].Applied.Contains("since"),
                 "it has acknowledged that"
@@ -62,7 +62,7 @@ public sealed class OldCopyTests
 
     [Fact]
     public void Nodes_that_all_were_down_start_again_on_their_directories() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await StartAsync(world);
             string[] names = [.. world.Nodes.Keys];
@@ -81,21 +81,21 @@ public sealed class OldCopyTests
                 () => world.Nodes.Values.Any(static node => node.Group().IsLeader),
                 "somebody leads"
             );
-            await NodeWorld.WriteAsync(world.Leader, "again");
+            await MemoryCluster.WriteAsync(world.Leader, "again");
             Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, TimeSpan.FromSeconds(10));
         });
 
     [Fact]
     public void A_node_that_was_killed_starts_again_on_its_directory() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string node, string _) = await StartAsync(world);
             for (int i = 0; i < 20; i++)
             {
                 // Capture the disk mid-write, as a killed process would leave it.
-                Task<string> writing = NodeWorld.WriteAsync(world.Leader, $"w{i}");
+                Task<string> writing = MemoryCluster.WriteAsync(world.Leader, $"w{i}");
                 await world.World.DelayAsync(TimeSpan.FromMilliseconds(i % 4));
-                MemoryDisk left = NodeWorld.CopyOf(world.Disks[node]);
+                MemoryDisk left = MemoryCluster.CopyOf(world.Disks[node]);
                 world.Silence(node);
                 await world.StopAsync(node);
                 world.Disks[node] = left;
@@ -106,10 +106,10 @@ public sealed class OldCopyTests
 
     [Fact]
     public void Of_two_nodes_on_copies_of_a_directory_one_stops() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string node, string _) = await StartAsync(world);
-            world.Disks["copy"] = NodeWorld.CopyOf(world.Disks[node]);
+            world.Disks["copy"] = MemoryCluster.CopyOf(world.Disks[node]);
             GraftNode original = world.Nodes[node];
             Task<GraftNode> starting = world.StartAsync("copy");
 
@@ -171,10 +171,10 @@ public sealed class OldCopyTests
         };
 
     // Starts three nodes and commits one write. Returns a follower and the leader.
-    private static async Task<(string Node, string Leader)> StartAsync(NodeWorld world)
+    private static async Task<(string Node, string Leader)> StartAsync(MemoryCluster world)
     {
         await world.StartThreeAsync();
-        await NodeWorld.WriteAsync(world.Leader, "before");
+        await MemoryCluster.WriteAsync(world.Leader, "before");
 
         // After this delay, each node is connected to both others.
         await world.World.DelayAsync(TimeSpan.FromSeconds(3));

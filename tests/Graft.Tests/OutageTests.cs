@@ -7,7 +7,7 @@ public sealed class OutageTests
 {
     [Fact]
     public void A_call_without_a_quorum_fails_and_names_missing_nodes() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (_, options) => options.OutagePatience = TimeSpan.FromSeconds(2);
             (GraftNode left, NodeId missing) = await LoseQuorumAsync(world);
@@ -15,7 +15,7 @@ public sealed class OutageTests
 
             TimeSpan began = world.World.Time.Elapsed;
             RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
-                NodeWorld.WriteAsync(left, "x", patient)
+                MemoryCluster.WriteAsync(left, "x", patient)
             );
             Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4));
             Assert.Equal(RejectReason.NoQuorum, refused.Reason);
@@ -23,7 +23,9 @@ public sealed class OutageTests
 
             // The outage is now known, so calls fail immediately.
             began = world.World.Time.Elapsed;
-            ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(left));
+            ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() =>
+                MemoryCluster.ReadAsync(left)
+            );
             Assert.Equal(RejectReason.NoQuorum, unread.Reason);
             refused = await Assert.ThrowsAsync<RejectedException>(() => left.Group().Roster.ListNowAsync());
             Assert.Equal(RejectReason.NoQuorum, refused.Reason);
@@ -31,19 +33,19 @@ public sealed class OutageTests
 
             await world.StartAsync("b");
             await world.World.UntilAsync(() => left.Group().Leader is not null, "somebody leads again");
-            Assert.Equal("1:y", await NodeWorld.WriteAsync(left, "y"));
+            Assert.Equal("1:y", await MemoryCluster.WriteAsync(left, "y"));
         });
 
     [Fact]
     public void By_default_a_call_waits_out_an_outage_until_its_timeout() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (GraftNode left, NodeId missing) = await LoseQuorumAsync(world);
 
             RejectedException late = await Assert.ThrowsAsync<RejectedException>(() =>
-                NodeWorld.WriteAsync(left, "x", new WriteOptions { Timeout = TimeSpan.FromSeconds(20) })
+                MemoryCluster.WriteAsync(left, "x", new WriteOptions { Timeout = TimeSpan.FromSeconds(20) })
             );
-            Task<string> patient = NodeWorld.WriteAsync(
+            Task<string> patient = MemoryCluster.WriteAsync(
                 left,
                 "y",
                 new WriteOptions { Timeout = TimeSpan.FromMinutes(1) }
@@ -57,7 +59,7 @@ public sealed class OutageTests
             Assert.Contains($"{missing} at c:4001 is not connected: ", late.Message, StringComparison.Ordinal);
         });
 
-    private static async Task<(GraftNode Left, NodeId Missing)> LoseQuorumAsync(NodeWorld world)
+    private static async Task<(GraftNode Left, NodeId Missing)> LoseQuorumAsync(MemoryCluster world)
     {
         await world.StartThreeAsync();
         NodeId missing = world.Nodes["c"].Id;

@@ -12,7 +12,7 @@ public sealed class PartingTests
 
     [Fact]
     public void Removing_nodes_that_are_dead_is_answered_in_time() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await world.StartAsync("d", "a");
@@ -44,7 +44,7 @@ public sealed class PartingTests
 
     [Fact]
     public void Leaving_works_with_an_infinite_timeout() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (_, options) =>
                 (options.LeaveOnStop, options.LeaveTimeout, options.DefaultTimeout) = (
@@ -64,13 +64,13 @@ public sealed class PartingTests
 
     [Fact]
     public void Infinite_timeouts_work_on_every_node() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             int count = 0;
             foreach (GraftNode node in world.Nodes.Values)
             {
-                string written = await NodeWorld.WriteAsync(
+                string written = await MemoryCluster.WriteAsync(
                     node,
                     "x",
                     new WriteOptions { Timeout = TimeSpan.MaxValue }
@@ -78,7 +78,7 @@ public sealed class PartingTests
                 Assert.Equal($"{++count}:x", written);
                 var request = new MembersRequest(MembershipChange.None.AddLearner(new NodeId((ulong)count)))
                 {
-                    Addresses = [(new NodeId((ulong)count), NodeWorld.At("x"))],
+                    Addresses = [(new NodeId((ulong)count), MemoryCluster.At("x"))],
                 };
                 Assert.False(
                     (await node.Group().Roster.PlanAsync(request, TimeSpan.MaxValue, CancellationToken.None)).IsRefused
@@ -95,7 +95,7 @@ public sealed class PartingTests
 
     [Fact]
     public void A_node_that_cannot_leave_one_group_leaves_the_others_and_says_which() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HaveSecond(world);
             world.Configure += static (_, options) => options.LeaveOnStop = true;
@@ -121,7 +121,7 @@ public sealed class PartingTests
     [InlineData(5)]
     [InlineData(6)]
     public void A_node_that_is_removed_from_all_its_groups_at_once_stops_if_it_is_asked_to(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 HaveSecond(world);
@@ -144,7 +144,7 @@ public sealed class PartingTests
 
     [Fact]
     public void Leaving_all_groups_takes_one_deadline() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             HaveSecond(world);
             world.Configure += static (_, options) =>
@@ -169,24 +169,24 @@ public sealed class PartingTests
     [InlineData(false, 1)]
     [InlineData(false, 2)]
     public void Writes_on_a_stopping_node_get_a_definite_outcome(bool isLeader, ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 world.FlushTime = static _ => TimeSpan.FromMilliseconds(3);
                 await world.StartThreeAsync();
                 string name = world.Nodes.First(pair => pair.Value.Group().IsLeader == isLeader).Key;
                 GraftNode node = world.Nodes[name];
-                await NodeWorld.WriteAsync(node, "first");
+                await MemoryCluster.WriteAsync(node, "first");
                 List<Task<string>> writes =
                 [
-                    .. Enumerable.Range(0, 50).Select(i => NodeWorld.WriteAsync(node, $"c{i}")),
+                    .. Enumerable.Range(0, 50).Select(i => MemoryCluster.WriteAsync(node, $"c{i}")),
                 ];
 
                 Task stopping = world.StopAsync(name);
                 for (int i = 0; i < 20; i++)
                 {
                     await world.World.DelayAsync(TimeSpan.FromMilliseconds(1));
-                    writes.Add(NodeWorld.WriteAsync(node, $"late{i}"));
+                    writes.Add(MemoryCluster.WriteAsync(node, $"late{i}"));
                 }
 
                 await stopping;
@@ -213,7 +213,7 @@ public sealed class PartingTests
 
     [Fact]
     public void Hung_state_machines_share_one_stop_timeout() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine { Gate = new TaskCompletionSource().Task };
             GraftNode node = await world.StartAsync("a");
@@ -237,7 +237,7 @@ public sealed class PartingTests
 
     [Fact]
     public void A_forced_leader_removal_reports_its_outcome() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode leader = await world.StartAsync("a");
             GraftNode stays = await world.StartAsync("b", "a");
@@ -263,7 +263,7 @@ public sealed class PartingTests
             );
         });
 
-    private static void HaveSecond(NodeWorld world)
+    private static void HaveSecond(MemoryCluster world)
     {
         world.Others = static (_, _) => new TestMachine();
         world.Configure = static (_, options) => options.Groups.Add(Second);

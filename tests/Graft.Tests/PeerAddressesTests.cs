@@ -7,8 +7,8 @@ namespace Graft.Tests;
 public sealed class PeerAddressesTests
 {
     private static readonly NodeId Node = new(2);
-    private static readonly NodeAddress Before = NodeWorld.At("before");
-    private static readonly NodeAddress Now = NodeWorld.At("now");
+    private static readonly NodeAddress Before = MemoryCluster.At("before");
+    private static readonly NodeAddress Now = MemoryCluster.At("now");
 
     private readonly PeerAddresses _addresses = new();
 

@@ -10,7 +10,7 @@ public sealed class QuiescedTokenTests
     [InlineData(2UL, 200)]
     [InlineData(3UL, 380)]
     public void The_token_ends_before_followers_whose_wake_up_is_delayed_elect_another_leader(ulong seed, int delay) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 CancellationToken token = await QuiesceAsync(world);
@@ -33,7 +33,7 @@ public sealed class QuiescedTokenTests
 
     [Fact]
     public void The_token_survives_wake_ups_that_reach_the_leader() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             CancellationToken token = await QuiesceAsync(world);
 
@@ -47,7 +47,7 @@ public sealed class QuiescedTokenTests
             Assert.True((await world.Nodes["a"].Group().StatusAsync()).Raft!.IsResting);
         });
 
-    private static async Task<CancellationToken> QuiesceAsync(NodeWorld world)
+    private static async Task<CancellationToken> QuiesceAsync(MemoryCluster world)
     {
         world.DialsAs = static host => $"{host}-out";
         await world.StartThreeAsync();
@@ -61,7 +61,7 @@ public sealed class QuiescedTokenTests
     {
         try
         {
-            await NodeWorld.ReadAsync(follower);
+            await MemoryCluster.ReadAsync(follower);
         }
         catch (ReadFailedException)
         {

@@ -9,7 +9,7 @@ public sealed class RaftNodeTests
 {
     [Fact]
     public void A_read_at_least_as_fresh_as_a_write_sees_it_on_another_node() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
             await world.StartThreeAsync();
@@ -28,7 +28,7 @@ public sealed class RaftNodeTests
 
     [Fact]
     public void A_command_whose_leader_was_cut_off_is_resolved_once_another_leads() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
             await world.StartThreeAsync();

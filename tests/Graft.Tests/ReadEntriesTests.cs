@@ -6,12 +6,12 @@ public sealed class ReadEntriesTests
 {
     [Fact]
     public void Every_node_has_the_same_bytes_in_portions_of_any_size() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             for (int i = 0; i < 20; i++)
             {
-                await NodeWorld.WriteAsync(world.Leader, new string('x', 100));
+                await MemoryCluster.WriteAsync(world.Leader, new string('x', 100));
             }
 
             LogIndex last = world.Leader.Group().Applied;
@@ -45,13 +45,13 @@ public sealed class ReadEntriesTests
 
     [Fact]
     public void Compacted_entries_are_reported_as_cut_and_future_ones_are_not() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.TrailingEntries = 0;
             GraftNode node = await world.StartAsync("a");
-            await NodeWorld.WriteAsync(node, "one");
+            await MemoryCluster.WriteAsync(node, "one");
             EntryId cut = await node.Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(node, "two");
+            await MemoryCluster.WriteAsync(node, "two");
 
             Assert.True((await ReadAsync(node, cut.Index)).IsCut);
             EntryPage rest = await ReadAsync(node, cut.Index.Next);
@@ -66,14 +66,14 @@ public sealed class ReadEntriesTests
     /// </summary>
     [Fact]
     public void A_node_gives_no_entry_that_is_not_on_its_own_disk_yet() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             TimeSpan slow = TimeSpan.Zero;
             world.FlushTime = name => name == "c" ? slow : TimeSpan.Zero;
             await world.StartThreeAsync();
             await world.World.UntilAsync(() => !world.Nodes["c"].Group().IsLeader, "another one leads");
             slow = TimeSpan.FromSeconds(2);
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             LogIndex written = world.Leader.Group().Applied;
             await world.World.UntilAsync(() => world.Nodes["c"].Group().Applied >= written, "it has applied the entry");
 

@@ -11,7 +11,7 @@ public sealed class RecoveryGapTests
 {
     [Fact]
     public void A_lost_session_id_is_never_reused() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string survivor, ulong lost, LogIndex _, WriteId _) = await LoseAsync(world);
 
@@ -23,20 +23,20 @@ public sealed class RecoveryGapTests
             }
 
             await Assert.ThrowsAsync<SessionExpiredException>(() =>
-                NodeWorld.WriteAsync(recovered, "again", new WriteOptions { Session = lost, Sequence = 1 })
+                MemoryCluster.WriteAsync(recovered, "again", new WriteOptions { Session = lost, Sequence = 1 })
             );
         });
 
     [Fact]
     public void A_client_that_waits_for_its_lost_write_is_told_that_it_is_lost() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string survivor, ulong _, LogIndex lost, WriteId write) = await LoseAsync(world);
 
             GraftNode recovered = await world.StartAsync(survivor);
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(recovered, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(recovered, "after"));
             ReadFailedException told = await Assert.ThrowsAsync<ReadFailedException>(() =>
-                NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
+                MemoryCluster.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
             );
             Assert.Equal(RejectReason.Superseded, told.Reason);
             RejectedException settled = await Assert.ThrowsAsync<RejectedException>(async () =>
@@ -48,18 +48,18 @@ public sealed class RecoveryGapTests
             world.Disks["new"] = new MemoryDisk();
             GraftNode joined = await world.StartAsync("new", survivor);
             await Assert.ThrowsAsync<ReadFailedException>(() =>
-                NodeWorld.ReadAsync(joined, ReadConsistency.AtLeast(lost))
+                MemoryCluster.ReadAsync(joined, ReadConsistency.AtLeast(lost))
             );
             await world.StopAsync(survivor);
             recovered = await world.StartAsync(survivor);
             await Assert.ThrowsAsync<ReadFailedException>(() =>
-                NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
+                MemoryCluster.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
             );
         });
 
     [Fact]
     public void Surviving_entries_and_sessions_keep_their_ids() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             ulong session = await world.Leader.Group().OpenSessionAsync(TimeSpan.FromHours(1));
@@ -77,20 +77,20 @@ public sealed class RecoveryGapTests
                 .Group()
                 .WriteAsync("kept"u8.ToArray(), numbered, CancellationToken.None);
             Assert.Equal((written.Index, "1:kept"), (again.Index, Encoding.UTF8.GetString(again.Answer.Span)));
-            Assert.Equal("kept", await NodeWorld.ReadAsync(recovered, ReadConsistency.AtLeast(written.Index)));
-            Assert.Equal("2:after", await NodeWorld.WriteAsync(recovered, "after"));
+            Assert.Equal("kept", await MemoryCluster.ReadAsync(recovered, ReadConsistency.AtLeast(written.Index)));
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(recovered, "after"));
         });
 
     [Fact]
     public void A_node_that_takes_no_snapshots_is_recovered_without_a_gap() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = static (_, machine) => new Uncaptured(machine);
             (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
 
             GraftNode recovered = await world.StartAsync(survivor);
 
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(recovered, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(recovered, "after"));
             WriteResult written = await recovered
                 .Group()
                 .WriteAsync("later"u8.ToArray(), default, CancellationToken.None);
@@ -99,14 +99,14 @@ public sealed class RecoveryGapTests
 
     [Fact]
     public void A_crash_before_the_gap_is_crossed_leaves_it_to_the_next_start() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
             GraftNode first = await world.StartAsync(survivor);
             var killed = new List<MemoryDisk>();
             while (!first.Group().IsLeader)
             {
-                killed.Add(NodeWorld.CopyOf(world.Disks[survivor]));
+                killed.Add(MemoryCluster.CopyOf(world.Disks[survivor]));
                 await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
             }
 
@@ -168,13 +168,13 @@ public sealed class RecoveryGapTests
 
     // Creates a session, an entry and a write that only the two lost nodes have, then recovers from the survivor.
     private static async Task<(string Survivor, ulong Session, LogIndex Index, WriteId Write)> LoseAsync(
-        NodeWorld world
+        MemoryCluster world
     )
     {
         await world.StartThreeAsync();
         for (int i = 0; i < 3; i++)
         {
-            await NodeWorld.WriteAsync(world.Leader, $"kept{i}");
+            await MemoryCluster.WriteAsync(world.Leader, $"kept{i}");
         }
 
         await world.World.UntilAsync(
@@ -191,7 +191,7 @@ public sealed class RecoveryGapTests
 
         for (int i = 0; i < 20; i++)
         {
-            await NodeWorld.WriteAsync(world.Nodes[leader], $"lost{i}");
+            await MemoryCluster.WriteAsync(world.Nodes[leader], $"lost{i}");
         }
 
         GraftGroup group = world.Nodes[leader].Group();
@@ -212,7 +212,7 @@ public sealed class RecoveryGapTests
         return (survivor, session, written.Index, write);
     }
 
-    private static async Task StopAllAsync(NodeWorld world)
+    private static async Task StopAllAsync(MemoryCluster world)
     {
         foreach (string name in world.Nodes.Keys.ToArray())
         {

@@ -14,7 +14,7 @@ public sealed class RecoveryTests
 {
     [Fact]
     public void Recovery_keeps_the_survivors_data_and_fences_old_nodes() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string survivor = world.Nodes.First(pair => !pair.Value.Group().IsLeader).Key;
@@ -37,19 +37,19 @@ public sealed class RecoveryTests
             );
 
             GraftNode recovered = await world.StartAsync(survivor);
-            Assert.Equal("11:after", await NodeWorld.WriteAsync(recovered, "after"));
+            Assert.Equal("11:after", await MemoryCluster.WriteAsync(recovered, "after"));
             GraftNode[] old = [await world.StartAsync(lost[0]), await world.StartAsync(lost[1])];
             foreach (GraftNode node in old)
             {
                 SupersededException told = Assert.IsType<SupersededException>(await node.Failed);
                 Assert.Equal((before.Epoch, after.Epoch), (told.Own, told.Other));
                 Assert.Contains("Wipe its data directory", told.Message, StringComparison.Ordinal);
-                await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(node, "nowhere"));
+                await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(node, "nowhere"));
             }
 
             await world.World.DelayAsync(TimeSpan.FromSeconds(20));
             Assert.True(recovered.Group().IsLeader);
-            Assert.Equal("12:later", await NodeWorld.WriteAsync(recovered, "later"));
+            Assert.Equal("12:later", await MemoryCluster.WriteAsync(recovered, "later"));
             Assert.DoesNotContain(world.Machines[survivor].Applied, command =>
                 command.StartsWith("lost", StringComparison.Ordinal)
             );
@@ -71,7 +71,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void Named_survivors_rejoin_and_drop_their_extra_entries() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await world.StartAsync("d", "a");
@@ -80,7 +80,7 @@ public sealed class RecoveryTests
             string deposed = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
             string chosen = world.Nodes.Keys.First(name => name != deposed);
             Isolate(world, deposed, isCut: true);
-            Task<string> never = NodeWorld.WriteAsync(
+            Task<string> never = MemoryCluster.WriteAsync(
                 world.Nodes[deposed],
                 "never",
                 new WriteOptions { Timeout = TimeSpan.FromSeconds(1) }
@@ -122,7 +122,7 @@ public sealed class RecoveryTests
                 () => leader.Group().Members is { IsJoint: false, IncomingVoters.Length: 2 },
                 "both vote"
             );
-            Assert.Equal("16:after", await NodeWorld.WriteAsync(joining, "after"));
+            Assert.Equal("16:after", await MemoryCluster.WriteAsync(joining, "after"));
             await world.World.UntilAsync(() => world.Machines[deposed].Applied.Count == 16, "both have all");
             Assert.Equal(world.Machines[chosen].Applied, world.Machines[deposed].Applied);
             Assert.DoesNotContain("never", world.Machines[deposed].Applied);
@@ -130,7 +130,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void A_recovered_node_may_be_recovered_again_from_a_snapshot_and_keeps_its_epoch() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.TrailingEntries = 0;
             await world.StartThreeAsync();
@@ -148,14 +148,14 @@ public sealed class RecoveryTests
                 )[0];
                 Assert.Equal(recoveries + 1, after.Epoch.Number);
                 GraftNode node = await world.StartAsync("b");
-                await NodeWorld.WriteAsync(node, $"after{recoveries}");
+                await MemoryCluster.WriteAsync(node, $"after{recoveries}");
                 await node.Group().TakeSnapshotAsync();
                 await world.StopAsync("b");
                 node = await world.StartAsync("b");
                 Assert.EndsWith(
                     "kept9,"
                         + string.Join(',', Enumerable.Range(1, (int)recoveries).Select(number => $"after{number}")),
-                    await NodeWorld.ReadAsync(node),
+                    await MemoryCluster.ReadAsync(node),
                     StringComparison.Ordinal
                 );
                 Assert.Equal(after.Epoch, node.Group().Members.Epoch);
@@ -165,7 +165,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void A_group_that_has_had_no_leader_yet_is_recovered_like_any_other() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var second = new GroupId(2);
             Predicate<string> slow = static _ => false;
@@ -198,7 +198,7 @@ public sealed class RecoveryTests
     // ahead of its log.
     [Fact]
     public void A_state_on_disk_that_is_ahead_of_the_recovered_log_is_kept() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var states = new Dictionary<string, TestStateDisk>
             {
@@ -224,25 +224,25 @@ public sealed class RecoveryTests
             ClusterRecovery.Recover(world.Disks[survivor], [], new RecoveryOptions { Drawn = 7 });
             GraftNode node = await world.StartAsync(survivor);
 
-            Assert.Equal("5:after", await NodeWorld.WriteAsync(node, "after"));
+            Assert.Equal("5:after", await MemoryCluster.WriteAsync(node, "after"));
             Assert.Equal(["kept0", "kept1", "kept2", "more0", "after"], states[survivor].Committed.Lines);
         });
 
     [Fact]
     public void A_directory_that_is_in_use_or_empty_is_rejected() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode node = await world.StartAsync("a");
 
             Assert.Throws<StorageRefusedException>(() => ClusterRecovery.Inspect(world.Disks["a"]));
             Assert.Throws<StorageRefusedException>(() => ClusterRecovery.Recover(world.Disks["a"], []));
             Assert.Throws<RecoveryRefusedException>(() => ClusterRecovery.Recover(new MemoryDisk(), []));
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(node, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(node, "x"));
         });
 
     [Fact]
     public void Two_recoveries_of_one_cluster_do_not_mix() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await WriteAsync(world, world.Leader, "kept", 3);
@@ -256,17 +256,17 @@ public sealed class RecoveryTests
 
             GraftNode one = await world.StartAsync("a");
             GraftNode two = await world.StartAsync("b");
-            Assert.Equal("4:one", await NodeWorld.WriteAsync(one, "one"));
-            Assert.Equal("4:two", await NodeWorld.WriteAsync(two, "two"));
+            Assert.Equal("4:one", await MemoryCluster.WriteAsync(one, "one"));
+            Assert.Equal("4:two", await MemoryCluster.WriteAsync(two, "two"));
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
             Assert.True(one.Group().IsLeader && two.Group().IsLeader);
-            Assert.Equal("5:one", await NodeWorld.WriteAsync(one, "one"));
+            Assert.Equal("5:one", await MemoryCluster.WriteAsync(one, "one"));
         });
 
     [Fact]
     public void Recovery_rejects_a_witness_or_a_non_member() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await world.StartAsync("b", "a");
@@ -301,7 +301,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void A_lost_majority_cannot_disrupt_a_named_survivor() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await world.StartAsync("d", "a");
@@ -340,12 +340,12 @@ public sealed class RecoveryTests
             Term term = (await first.Group().StatusAsync()).Term;
             await world.World.DelayAsync(TimeSpan.FromSeconds(20));
             Assert.True(first.Group().IsLeader && (await first.Group().StatusAsync()).Term == term);
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(second, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(second, "after"));
         });
 
     [Fact]
     public void A_named_survivor_that_was_not_made_to_follow_is_kept_out() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await WriteAsync(world, world.Leader, "kept", 3);
@@ -370,7 +370,7 @@ public sealed class RecoveryTests
                 () => first.Group().Members is { IsJoint: false, IncomingVoters.Length: 2 },
                 "both vote"
             );
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(second, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(second, "after"));
             RecoveryRefusedException refused = Assert.Throws<RecoveryRefusedException>(() =>
                 ClusterRecovery.Follow(world.Disks["c"], recovered)
             );
@@ -379,7 +379,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void A_group_whose_quorum_lives_elsewhere_is_not_recovered_away() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> seconds = HaveSecond(world);
             string[] elsewhere = ["a", "d", "e"];
@@ -429,7 +429,7 @@ public sealed class RecoveryTests
             Assert.Equal(GraftNode.DefaultGroup, recovered.Group);
 
             founder = await world.StartAsync("a");
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(founder, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(founder, "after"));
             await founder.Group(Second).WriteAsync("everywhere"u8.ToArray(), default, CancellationToken.None);
             await world.World.UntilAsync(
                 () => elsewhere.All(name => string.Join(',', seconds[name].Applied) == "only there,everywhere"),
@@ -439,7 +439,7 @@ public sealed class RecoveryTests
             Assert.All(living, name => Assert.False(world.Nodes[name].Failed.IsCompleted, name));
             GraftNode lost = await world.StartAsync("b");
             Assert.IsType<SupersededException>(await lost.Failed);
-            Assert.Equal("5:later", await NodeWorld.WriteAsync(founder, "later"));
+            Assert.Equal("5:later", await MemoryCluster.WriteAsync(founder, "later"));
 
             // A node known only to the other group can be added to the recovered one.
             foreach (string name in living)
@@ -449,7 +449,7 @@ public sealed class RecoveryTests
                     .Roster.ChangeNowAsync(
                         new MembersRequest(MembershipChange.None.Add(world.Nodes[name].Id))
                         {
-                            Addresses = [(world.Nodes[name].Id, NodeWorld.At(name))],
+                            Addresses = [(world.Nodes[name].Id, MemoryCluster.At(name))],
                         }
                     );
             }
@@ -467,7 +467,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void Each_group_is_recovered_from_the_survivor_that_has_most_of_it() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestMachine> seconds = HaveSecond(world);
             world.Configure = static (_, options) => options.Groups.Add(Second);
@@ -486,7 +486,7 @@ public sealed class RecoveryTests
             // Each survivor has an entry that no other node received before the third node was lost.
             var brief = new WriteOptions { Timeout = TimeSpan.FromMilliseconds(100), IsLocalOnly = true };
             await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
-                NodeWorld.WriteAsync(world.Nodes["a"], "first2", brief)
+                MemoryCluster.WriteAsync(world.Nodes["a"], "first2", brief)
             );
             await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
                 await world.Nodes["b"].Group(Second).WriteAsync("second"u8.ToArray(), brief, CancellationToken.None)
@@ -516,7 +516,7 @@ public sealed class RecoveryTests
             string[] survivors = ["a", "b"];
             GraftNode first = await world.StartAsync("a");
             GraftNode second = await world.StartAsync("b");
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(second, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(second, "after"));
             await first.Group(Second).WriteAsync("too"u8.ToArray(), default, CancellationToken.None);
             await world.World.UntilAsync(
                 () =>
@@ -530,7 +530,7 @@ public sealed class RecoveryTests
             Assert.IsType<SupersededException>(await lost.Failed);
         });
 
-    private static async Task LeadAsync(NodeWorld world, GraftNode node, GroupId group)
+    private static async Task LeadAsync(MemoryCluster world, GraftNode node, GroupId group)
     {
         if (!node.Group(group).IsLeader)
         {
@@ -545,7 +545,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void Losing_witness_only_entries_must_be_accepted() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await world.StartAsync("b", "a");
@@ -586,7 +586,7 @@ public sealed class RecoveryTests
             Assert.Contains("Wipe its data directory", refused.Message, StringComparison.Ordinal);
 
             GraftNode first = await world.StartAsync("a");
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(first, "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(first, "after"));
             world.Disks["w"] = new MemoryDisk();
             await world.StartAsync("w", "a");
             Assert.Equal(2, first.Group().Members.IncomingVoters.Length);
@@ -594,7 +594,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void A_learner_stays_one_and_recovers_nothing_unless_the_loss_is_accepted() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             await world.StartAsync("b", "a");
@@ -620,7 +620,7 @@ public sealed class RecoveryTests
                 new RecoveryOptions { Groups = [GraftNode.DefaultGroup], AcceptsLoss = true }
             )[0];
             Assert.Equal((3U, replica[0].Last.Index.Value + 2), (last.Epoch.Number, last.Last.Index.Value));
-            Assert.Equal("4:after", await NodeWorld.WriteAsync(await world.StartAsync("r"), "after"));
+            Assert.Equal("4:after", await MemoryCluster.WriteAsync(await world.StartAsync("r"), "after"));
         });
 
     [Fact]
@@ -654,24 +654,24 @@ public sealed class RecoveryTests
 
     private static readonly GroupId Second = new(2);
 
-    private static Dictionary<string, TestMachine> HaveSecond(NodeWorld world)
+    private static Dictionary<string, TestMachine> HaveSecond(MemoryCluster world)
     {
         var machines = new Dictionary<string, TestMachine>();
         world.Others = (name, _) => machines[name] = new TestMachine();
         return machines;
     }
 
-    private static async Task WriteAsync(NodeWorld world, GraftNode node, string command, int count)
+    private static async Task WriteAsync(MemoryCluster world, GraftNode node, string command, int count)
     {
         for (int i = 0; i < count; i++)
         {
-            await NodeWorld.WriteAsync(node, $"{command}{i}");
+            await MemoryCluster.WriteAsync(node, $"{command}{i}");
         }
 
         Assert.NotEmpty(world.Nodes);
     }
 
-    private static void Isolate(NodeWorld world, string name, bool isCut)
+    private static void Isolate(MemoryCluster world, string name, bool isCut)
     {
         foreach (string other in world.Disks.Keys.Where(other => other != name))
         {
@@ -686,7 +686,7 @@ public sealed class RecoveryTests
         }
     }
 
-    private static async Task StopAllAsync(NodeWorld world)
+    private static async Task StopAllAsync(MemoryCluster world)
     {
         foreach (string name in world.Nodes.Keys.ToArray())
         {

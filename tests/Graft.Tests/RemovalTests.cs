@@ -11,7 +11,7 @@ public sealed class RemovalTests
 
     [Fact]
     public void A_removal_is_remembered_across_restarts_without_peers() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
@@ -29,12 +29,14 @@ public sealed class RemovalTests
             Assert.Equal((index, false), ((await back.Removed).Index, (await back.Removed).ShallStop));
             Assert.Equal(
                 RejectReason.Removed,
-                (await Assert.ThrowsAsync<RejectedException>(() => NodeWorld.WriteAsync(back, "x"))).Reason
+                (await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(back, "x"))).Reason
             );
 
             // The read must fail immediately, not at its timeout.
             long before = world.World.Time.GetTimestamp();
-            ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() => NodeWorld.ReadAsync(back));
+            ReadFailedException unread = await Assert.ThrowsAsync<ReadFailedException>(() =>
+                MemoryCluster.ReadAsync(back)
+            );
             Assert.Equal(RejectReason.Removed, unread.Reason);
             Assert.Contains(
                 $"by the configuration at index {index}. Send the request to a current member",
@@ -46,7 +48,7 @@ public sealed class RemovalTests
 
     [Fact]
     public void A_node_that_was_removed_while_it_was_away_knows_it_when_it_is_up() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
@@ -63,7 +65,7 @@ public sealed class RemovalTests
     // also gone.
     [Fact]
     public void A_node_learns_of_its_removal_from_its_join_seeds() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
@@ -90,7 +92,7 @@ public sealed class RemovalTests
     // Seed 1412 of the full-node simulation: a witness replied first, and a witness knows no addresses.
     [Fact]
     public void A_witness_alone_can_tell_a_node_of_its_removal() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
@@ -118,7 +120,7 @@ public sealed class RemovalTests
     // Seed 10115 of the full-node simulation: the node had recorded its removal but still considered itself a member.
     [Fact]
     public void A_node_detects_its_removal_from_its_own_log_at_startup() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (string name, GraftNode gone) = world.Nodes.First(static pair => pair.Value.Group().IsLeader);
@@ -156,7 +158,7 @@ public sealed class RemovalTests
 
     [Fact]
     public void A_readded_node_is_a_member_after_a_restart() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
@@ -164,7 +166,10 @@ public sealed class RemovalTests
             await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
             await gone.Removed;
             await roster.ChangeNowAsync(
-                new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] }
+                new MembersRequest(MembershipChange.None.Add(gone.Id))
+                {
+                    Addresses = [(gone.Id, MemoryCluster.At(name))],
+                }
             );
             await world.World.UntilAsync(
                 () => gone.Group().Members.Find(gone.Id) is { Role: MemberRole.Voter },
@@ -175,13 +180,13 @@ public sealed class RemovalTests
             GraftNode back = await world.StartAsync(name);
 
             Assert.Equal(NodeOrigin.Known, back.Origin);
-            Assert.Equal("1:x", await NodeWorld.WriteAsync(back, "x"));
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(back, "x"));
             Assert.False(back.Removed.IsCompleted);
         });
 
     [Fact]
     public void The_removal_marker_is_deleted_when_the_node_is_readded() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             (string name, GraftNode gone) = world.Nodes.First(static pair => !pair.Value.Group().IsLeader);
@@ -192,7 +197,10 @@ public sealed class RemovalTests
             Assert.True(world.Disks[name].FileExists("removed"));
 
             await roster.ChangeNowAsync(
-                new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] }
+                new MembersRequest(MembershipChange.None.Add(gone.Id))
+                {
+                    Addresses = [(gone.Id, MemoryCluster.At(name))],
+                }
             );
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
@@ -204,7 +212,7 @@ public sealed class RemovalTests
     [InlineData(0)]
     [InlineData(300)]
     public void A_readded_node_announces_its_name(int pause) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Configure = static (name, options) => options.Name = $"called-{name}";
             await world.StartThreeAsync();
@@ -214,7 +222,10 @@ public sealed class RemovalTests
             await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(gone.Id)));
             await world.World.DelayAsync(TimeSpan.FromMilliseconds(pause));
             await roster.ChangeNowAsync(
-                new MembersRequest(MembershipChange.None.Add(gone.Id)) { Addresses = [(gone.Id, NodeWorld.At(name))] }
+                new MembersRequest(MembershipChange.None.Add(gone.Id))
+                {
+                    Addresses = [(gone.Id, MemoryCluster.At(name))],
+                }
             );
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
@@ -226,18 +237,18 @@ public sealed class RemovalTests
 
     [Fact]
     public void An_explicitly_announced_address_is_not_overwritten() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             GraftNode node = world.Nodes.First(static pair => !pair.Value.Group().IsLeader).Value;
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
-            await world.Leader.Group().AnnounceAsync(node.Id, NodeWorld.At("elsewhere"));
+            await world.Leader.Group().AnnounceAsync(node.Id, MemoryCluster.At("elsewhere"));
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
 
             MembersView members = await world
                 .Leader.Group()
                 .Roster.ListAsync(cancellation: TestContext.Current.CancellationToken);
-            Assert.Equal(NodeWorld.At("elsewhere").ToString(), members.Find(node.Id)?.Address);
+            Assert.Equal(MemoryCluster.At("elsewhere").ToString(), members.Find(node.Id)?.Address);
         });
 
     [Fact]

@@ -5,17 +5,17 @@ public sealed class RestingTests
 {
     [Fact]
     public void An_idle_cluster_quiesces_and_still_serves_requests() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "before");
+            await MemoryCluster.WriteAsync(world.Leader, "before");
             await UntilAtRestAsync(world);
 
             foreach (GraftNode node in world.Nodes.Values)
             {
                 TimeSpan began = world.World.Time.Elapsed;
-                await NodeWorld.WriteAsync(node, "write");
-                Assert.EndsWith("write", await NodeWorld.ReadAsync(node), StringComparison.Ordinal);
+                await MemoryCluster.WriteAsync(node, "write");
+                Assert.EndsWith("write", await MemoryCluster.ReadAsync(node), StringComparison.Ordinal);
                 Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, TimeSpan.FromMilliseconds(100));
                 await UntilAtRestAsync(world);
             }
@@ -23,10 +23,10 @@ public sealed class RestingTests
 
     [Fact]
     public void An_isolated_quiesced_leader_is_replaced_and_steps_down() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "before");
+            await MemoryCluster.WriteAsync(world.Leader, "before");
             await UntilAtRestAsync(world);
             string old = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
             TimeSpan cut = world.World.Time.Elapsed;
@@ -49,7 +49,7 @@ public sealed class RestingTests
                 world.Network.Heal(other, old);
             }
 
-            await NodeWorld.WriteAsync(world.Nodes[old], "after");
+            await MemoryCluster.WriteAsync(world.Nodes[old], "after");
             await UntilAtRestAsync(world);
         });
 
@@ -59,11 +59,11 @@ public sealed class RestingTests
     [InlineData(2)]
     [InlineData(3)]
     public void A_quiesced_leader_survives_connection_resets(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 await world.StartThreeAsync();
-                await NodeWorld.WriteAsync(world.Leader, "before");
+                await MemoryCluster.WriteAsync(world.Leader, "before");
                 await UntilAtRestAsync(world);
                 await world.World.DelayAsync(TimeSpan.FromSeconds(5));
                 string leader = world.Nodes.Single(pair => pair.Value.Group().IsLeader).Key;
@@ -88,12 +88,12 @@ public sealed class RestingTests
 
     [Fact]
     public void A_group_quiesces_with_a_member_down_and_updates_it_later() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             string gone = world.Nodes.First(pair => !pair.Value.Group().IsLeader).Key;
             await world.StopAsync(gone);
-            await NodeWorld.WriteAsync(world.Leader, "missed");
+            await MemoryCluster.WriteAsync(world.Leader, "missed");
             await UntilAtRestAsync(world);
 
             await world.StartAsync(gone, "a");
@@ -101,7 +101,7 @@ public sealed class RestingTests
             await UntilAtRestAsync(world);
         });
 
-    private static async Task UntilAtRestAsync(NodeWorld world)
+    private static async Task UntilAtRestAsync(MemoryCluster world)
     {
         for (int i = 0; i < 200; i++)
         {

@@ -18,13 +18,13 @@ public sealed class SingleCopyTests
                     world.Network.Cut(leader, other);
                 }
 
-                Task<string> writing = NodeWorld.WriteAsync(world.Nodes[leader], "late");
+                Task<string> writing = MemoryCluster.WriteAsync(world.Nodes[leader], "late");
                 await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
                 Assert.Equal(!isSecondCopyLate, writing.IsCompletedSuccessfully);
                 Isolate(world, leader, other);
 
                 await world.World.UntilAsync(() => world.Nodes[other].Group().IsLeader, "the second member leads");
-                await NodeWorld.WriteAsync(world.Nodes[other], "after");
+                await MemoryCluster.WriteAsync(world.Nodes[other], "after");
                 Assert.Equal(
                     isSecondCopyLate ? ["before", "after"] : ["before", "late", "after"],
                     world.Machines[other].Applied
@@ -39,7 +39,7 @@ public sealed class SingleCopyTests
             {
                 Assert.Null((await world.Nodes[leader].Group().StatusAsync()).CopyShortage);
                 await world.StopAsync(other);
-                await NodeWorld.WriteAsync(world.Nodes[leader], "alone");
+                await MemoryCluster.WriteAsync(world.Nodes[leader], "alone");
 
                 GroupStatus status = await world.Nodes[leader].Group().StatusAsync();
                 Assert.True(status.CopyShortage is { IsSingleCopy: true });
@@ -57,8 +57,8 @@ public sealed class SingleCopyTests
             log => Assert.Equal((1, 1), (log.Count(1217), log.Count(1218)))
         );
 
-    private static void Play(Func<NodeWorld, string, string, Task> story, Action<TestLog>? then = null) =>
-        NodeWorld.Play(async world =>
+    private static void Play(Func<MemoryCluster, string, string, Task> story, Action<TestLog>? then = null) =>
+        MemoryCluster.Play(async world =>
         {
             var logs = new Dictionary<string, TestLog>(StringComparer.Ordinal);
             world.Configure = (name, options) =>
@@ -67,14 +67,14 @@ public sealed class SingleCopyTests
                 options.Logger = logs.TryGetValue(name, out TestLog? log) ? log : logs[name] = new TestLog();
             };
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "before");
+            await MemoryCluster.WriteAsync(world.Leader, "before");
             await world.World.DelayAsync(TimeSpan.FromSeconds(1));
             string leader = world.Nodes.Single(static pair => pair.Value.Group().IsLeader).Key;
             await story(world, leader, leader == "a" ? "b" : "a");
             then?.Invoke(logs[leader]);
         });
 
-    private static void Isolate(NodeWorld world, string leader, string other)
+    private static void Isolate(MemoryCluster world, string leader, string other)
     {
         world.Network.Cut(leader, other);
         world.Network.Cut(leader, "c");

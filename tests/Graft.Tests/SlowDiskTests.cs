@@ -13,7 +13,7 @@ public sealed class SlowDiskTests
     [InlineData(2)]
     [InlineData(3)]
     public void A_leader_whose_disk_hangs_hands_over_and_writes_continue(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 string? hanging = null;
@@ -21,7 +21,7 @@ public sealed class SlowDiskTests
                 await world.StartThreeAsync();
                 (string stalled, GraftNode before) = world.Nodes.Single(static pair => pair.Value.Group().IsLeader);
                 string other = world.Nodes.Keys.First(name => name != stalled);
-                await NodeWorld.WriteAsync(world.Nodes[other], "before");
+                await MemoryCluster.WriteAsync(world.Nodes[other], "before");
 
                 hanging = stalled;
                 TimeSpan began = world.World.Time.Elapsed;
@@ -30,7 +30,7 @@ public sealed class SlowDiskTests
                 while (before.Group().IsLeader || written < 50)
                 {
                     TimeSpan asked = world.World.Time.Elapsed;
-                    Assert.Equal($"{++written}:x", await NodeWorld.WriteAsync(world.Nodes[other], "x"));
+                    Assert.Equal($"{++written}:x", await MemoryCluster.WriteAsync(world.Nodes[other], "x"));
                     longest = world.World.Time.Elapsed - asked > longest ? world.World.Time.Elapsed - asked : longest;
                     Assert.True(asked - began < T * 2.5, "It leads on.");
                     await world.World.DelayAsync(TimeSpan.FromMilliseconds(10));
@@ -47,7 +47,7 @@ public sealed class SlowDiskTests
 
     [Fact]
     public void A_slow_learner_is_reported_and_can_be_removed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var seen = new List<CatchUpProgress>();
             world.FlushTime = static name => name == "b" ? T * 1.2 : TimeSpan.Zero;
@@ -75,7 +75,7 @@ public sealed class SlowDiskTests
             {
                 while (!isOver)
                 {
-                    await NodeWorld.WriteAsync(founder, "x");
+                    await MemoryCluster.WriteAsync(founder, "x");
                     await world.World.DelayAsync(TimeSpan.FromMilliseconds(20));
                 }
             }

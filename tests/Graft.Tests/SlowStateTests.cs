@@ -7,10 +7,10 @@ public sealed class SlowStateTests
 
     [Fact]
     public void A_new_node_votes_once_its_state_has_the_data() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode founder = await world.StartAsync("a");
-            await NodeWorld.WriteAsync(founder, "old");
+            await MemoryCluster.WriteAsync(founder, "old");
             var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             world.Around = (name, machine) =>
             {
@@ -22,7 +22,7 @@ public sealed class SlowStateTests
             await world.World.DelayAsync(Long);
 
             Assert.Equal(1, founder.Group().Members.Quorum.Incoming.Voters);
-            Assert.Equal("2:new", await NodeWorld.WriteAsync(founder, "new"));
+            Assert.Equal("2:new", await MemoryCluster.WriteAsync(founder, "new"));
 
             gate.SetResult();
             GraftNode joined = await joining;
@@ -33,13 +33,13 @@ public sealed class SlowStateTests
 
     [Fact]
     public void Leadership_is_not_handed_to_a_node_whose_state_is_far_behind() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             GraftGroup leader = world.Leader.Group();
             var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             world.Machines["b"].Gate = gate.Task;
-            await NodeWorld.WriteAsync(world.Nodes["a"], "x");
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
             await world.World.DelayAsync(TimeSpan.FromSeconds(1));
 
             RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
@@ -61,19 +61,19 @@ public sealed class SlowStateTests
     {
         for (ulong seed = 1; seed <= 10; seed++)
         {
-            NodeWorld.Play(
+            MemoryCluster.Play(
                 async world =>
                 {
                     await world.StartThreeAsync();
                     var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                     world.Machines["b"].Gate = gate.Task;
-                    await NodeWorld.WriteAsync(world.Nodes["a"], "x");
+                    await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
                     await world.World.DelayAsync(TimeSpan.FromSeconds(1));
 
                     world.Silence("a");
                     await world.World.UntilAsync(() => world.Nodes["c"].Group().IsLeader, "c leads");
 
-                    Assert.Equal("2:y", await NodeWorld.WriteAsync(world.Nodes["c"], "y"));
+                    Assert.Equal("2:y", await MemoryCluster.WriteAsync(world.Nodes["c"], "y"));
                     gate.SetResult();
                     await world.StopAsync("a");
                 },

@@ -15,11 +15,11 @@ public sealed class SnapshotSourceTests
 
     [Fact]
     public void A_follower_that_has_the_same_snapshot_or_a_newer_one_sends_it_in_the_leaders_place() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestLog> logs = await StartAsync(world);
             await world.Nodes["a"].Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await MemoryCluster.WriteAsync(world.Leader, "newer");
             await AppliedAsync(world, "b", 2);
             await world.Nodes["b"].Group().TakeSnapshotAsync();
 
@@ -29,17 +29,17 @@ public sealed class SnapshotSourceTests
                 (0, 1, 0),
                 (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent))
             );
-            await NodeWorld.WriteAsync(late, "last");
-            Assert.Equal("first,newer,last", await NodeWorld.ReadAsync(late));
+            await MemoryCluster.WriteAsync(late, "last");
+            Assert.Equal("first,newer,last", await MemoryCluster.ReadAsync(late));
         });
 
     [Fact]
     public void A_follower_whose_snapshot_is_older_than_the_leaders_sends_nothing() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestLog> logs = await StartAsync(world);
             await world.Nodes["b"].Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await MemoryCluster.WriteAsync(world.Leader, "newer");
             await world.Nodes["a"].Group().TakeSnapshotAsync();
 
             GraftNode late = await world.StartAsync("d", "a");
@@ -48,7 +48,7 @@ public sealed class SnapshotSourceTests
                 (1, 0, 0),
                 (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent))
             );
-            Assert.Equal("first,newer", await NodeWorld.ReadAsync(late));
+            Assert.Equal("first,newer", await MemoryCluster.ReadAsync(late));
         });
 
     [Theory]
@@ -56,16 +56,16 @@ public sealed class SnapshotSourceTests
     [InlineData(true, false)] // no other follower has it, so the leader offers its own
     [InlineData(false, true)] // the source is alive but unreachable from the receiver
     public void A_source_that_is_lost_midway_is_replaced(bool isOnlyOne, bool isCut) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestLog> logs = await StartAsync(world);
             for (int i = 0; i < 30; i++)
             {
-                await NodeWorld.WriteAsync(world.Leader, Large);
+                await MemoryCluster.WriteAsync(world.Leader, Large);
             }
 
             await world.Nodes["a"].Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await MemoryCluster.WriteAsync(world.Leader, "newer");
             await AppliedAsync(world, "b", 32);
             await AppliedAsync(world, "c", 32);
             await world.Nodes["b"].Group().TakeSnapshotAsync();
@@ -90,13 +90,13 @@ public sealed class SnapshotSourceTests
 
             Assert.Equal(isOnlyOne ? 1 : 0, logs["a"].Count(SnapshotSent));
             Assert.Equal(isOnlyOne ? 1 : 2, logs["b"].Count(SnapshotSent) + logs["c"].Count(SnapshotSent));
-            Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
+            Assert.EndsWith("newer", await MemoryCluster.ReadAsync(late), StringComparison.Ordinal);
             Assert.Equal(world.Machines["a"].Applied, world.Machines["d"].Applied);
         });
 
     [Fact]
     public void An_unreachable_snapshot_source_is_skipped() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestLog> logs = await StartAsync(world);
             await world.Nodes["a"].Group().TakeSnapshotAsync();
@@ -106,22 +106,22 @@ public sealed class SnapshotSourceTests
             GraftNode late = await world.StartAsync("d", "a");
 
             Assert.Equal((1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent)));
-            Assert.Equal("first", await NodeWorld.ReadAsync(late));
+            Assert.Equal("first", await MemoryCluster.ReadAsync(late));
         });
 
     // The source keeps reporting that it has a snapshot.
     [Fact]
     public void A_corrupt_source_falls_back_to_the_leader() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestLog> logs = await StartAsync(world);
             for (int i = 0; i < 10; i++)
             {
-                await NodeWorld.WriteAsync(world.Leader, Large);
+                await MemoryCluster.WriteAsync(world.Leader, Large);
             }
 
             await world.Nodes["a"].Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await MemoryCluster.WriteAsync(world.Leader, "newer");
             await AppliedAsync(world, "b", 12);
             await world.Nodes["b"].Group().TakeSnapshotAsync();
             string file = world.Disks["b"].ListFiles(Directory).Single();
@@ -135,17 +135,17 @@ public sealed class SnapshotSourceTests
             GraftNode late = await world.StartAsync("d", "a");
 
             Assert.True(logs["a"].Count(SnapshotSent) > 0 && logs["b"].Count(SnapshotSent) > 0);
-            Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
+            Assert.EndsWith("newer", await MemoryCluster.ReadAsync(late), StringComparison.Ordinal);
         });
 
     [Fact]
     public void The_leader_retains_its_log_during_a_peers_transfer() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, TestLog> logs = await StartAsync(world);
             for (int i = 0; i < 30; i++)
             {
-                await NodeWorld.WriteAsync(world.Leader, Large);
+                await MemoryCluster.WriteAsync(world.Leader, Large);
             }
 
             await world.Nodes["a"].Group().TakeSnapshotAsync();
@@ -154,7 +154,7 @@ public sealed class SnapshotSourceTests
             Task<GraftNode> joining = world.StartAsync("d", "a");
             await world.World.UntilAsync(() => PartOf(world, "d") > 0, "some of it has come");
 
-            await NodeWorld.WriteAsync(world.Leader, "newer");
+            await MemoryCluster.WriteAsync(world.Leader, "newer");
             await world.Nodes["a"].Group().TakeSnapshotAsync();
             GraftNode late = await joining;
 
@@ -162,13 +162,13 @@ public sealed class SnapshotSourceTests
                 (0, 1, 0),
                 (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent), logs["c"].Count(SnapshotSent))
             );
-            Assert.EndsWith("newer", await NodeWorld.ReadAsync(late), StringComparison.Ordinal);
+            Assert.EndsWith("newer", await MemoryCluster.ReadAsync(late), StringComparison.Ordinal);
         });
 
     // A lagging log and a diverged state each need a snapshot, and a group receives only one at a time.
     [Fact]
     public void A_node_under_repair_still_gets_the_leaders_snapshot() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.TrailingEntries = 0;
             world.Around = static (_, machine) => new DigestMachine(machine);
@@ -177,12 +177,12 @@ public sealed class SnapshotSourceTests
             Assert.Same(world.Nodes["a"], world.Leader);
             for (int i = 0; i < 30; i++)
             {
-                await NodeWorld.WriteAsync(world.Leader, Large);
+                await MemoryCluster.WriteAsync(world.Leader, Large);
             }
 
             await AppliedAsync(world, "b", 30);
             world.Machines["b"].Applied[0] = "bent";
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             await world.World.UntilAsync(
                 () => world.Nodes["b"].Group().Halted is not null,
                 "its state is found to be wrong"
@@ -190,12 +190,12 @@ public sealed class SnapshotSourceTests
 
             // Only "c" has a correct snapshot within reach of the log of "b". The leader's log then starts after the
             // end of that of "b".
-            await NodeWorld.WriteAsync(world.Leader, "two");
+            await MemoryCluster.WriteAsync(world.Leader, "two");
             await world.World.DelayAsync(TimeSpan.FromMilliseconds(50));
             await world.Nodes["c"].Group().TakeSnapshotAsync();
             world.Network.Cut("b", "a");
             world.Network.Cut("b", "c");
-            await NodeWorld.WriteAsync(world.Leader, "three");
+            await MemoryCluster.WriteAsync(world.Leader, "three");
             await world.Leader.Group().TakeSnapshotAsync();
 
             // Reset the connection to drop what the leader sent in the meantime.
@@ -213,28 +213,28 @@ public sealed class SnapshotSourceTests
                 () => world.Machines["b"].Applied.Count == 33 && world.Nodes["b"].Group().Halted is null,
                 "it has the whole state"
             );
-            await NodeWorld.WriteAsync(world.Nodes["b"], "four");
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "four");
             await AppliedAsync(world, "b", 34);
             Assert.Equal(world.Machines["a"].Applied, world.Machines["b"].Applied);
         });
 
     // Starts three nodes led by "a", with one command applied and no trailing entries kept after a snapshot.
-    private static async Task<Dictionary<string, TestLog>> StartAsync(NodeWorld world)
+    private static async Task<Dictionary<string, TestLog>> StartAsync(MemoryCluster world)
     {
         Dictionary<string, TestLog> logs = [];
         world.TrailingEntries = 0;
         world.Configure = (name, options) => options.Logger = logs[name] = new TestLog();
         await world.StartThreeAsync();
         Assert.Same(world.Nodes["a"], world.Leader);
-        await NodeWorld.WriteAsync(world.Leader, "first");
+        await MemoryCluster.WriteAsync(world.Leader, "first");
         await AppliedAsync(world, "b", 1);
         return logs;
     }
 
-    private static Task AppliedAsync(NodeWorld world, string name, int count) =>
+    private static Task AppliedAsync(MemoryCluster world, string name, int count) =>
         world.World.UntilAsync(() => world.Machines[name].Applied.Count == count, $"{name} has applied {count}");
 
-    private static long PartOf(NodeWorld world, string name)
+    private static long PartOf(MemoryCluster world, string name)
     {
         if (
             !world.Disks.TryGetValue(name, out Storage.MemoryDisk? disk)

@@ -8,7 +8,7 @@ public sealed class StrangersTests
 {
     [Fact]
     public void Many_non_members_do_not_block_a_later_join() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             GraftNode first = await world.StartAsync("a");
             for (ulong i = 1; i <= 4096; i++)
@@ -27,7 +27,7 @@ public sealed class StrangersTests
                     new SeededRandom(i),
                     host
                 );
-                stranger.SetAddress(first.Id, NodeWorld.At("a"));
+                stranger.SetAddress(first.Id, MemoryCluster.At("a"));
                 await world.World.UntilAsync(() => host.IsConnected, "a stranger is connected");
             }
 
@@ -43,7 +43,7 @@ public sealed class StrangersTests
     [InlineData(3, false)]
     [InlineData(4, false)]
     public void Members_stop_dialing_a_removed_node(ulong seed, bool isUp) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 SortedDictionary<string, TestLog> logs = new(StringComparer.Ordinal);
@@ -73,7 +73,7 @@ public sealed class StrangersTests
 
     [Fact]
     public void A_removed_node_stops_dialing_its_former_peers() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             SortedDictionary<string, TestLog> logs = new(StringComparer.Ordinal);
             world.Configure = (name, options) => options.Logger = logs[name] = new TestLog();
@@ -92,7 +92,7 @@ public sealed class StrangersTests
             await AssertCalmAsync(world, logs);
         });
 
-    private static async Task AssertCalmAsync(NodeWorld world, SortedDictionary<string, TestLog> logs)
+    private static async Task AssertCalmAsync(MemoryCluster world, SortedDictionary<string, TestLog> logs)
     {
         await world.World.DelayAsync(TimeSpan.FromSeconds(10));
         Array.ForEach([.. logs.Values], static log => log.Lines.Clear());

@@ -9,11 +9,11 @@ public sealed class SuspendedClockTests
     [InlineData(false)]
     [InlineData(true)]
     public void Leases_need_a_suspend_aware_clock(bool isHalting) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Clock = time => isHalting ? new HaltingClock(time) : time;
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "x");
+            await MemoryCluster.WriteAsync(world.Leader, "x");
 
             foreach (GraftNode node in world.Nodes.Values)
             {

@@ -12,7 +12,7 @@ namespace Graft.Tests;
 /// </summary>
 /// <remarks>
 /// Connects group actors directly, so that a test can intercept individual Raft messages. To test complete nodes,
-/// including the wire protocol, use <see cref="NodeWorld"/>.
+/// including the wire protocol, use <see cref="MemoryCluster"/>.
 /// </remarks>
 internal sealed class TestCluster
 {

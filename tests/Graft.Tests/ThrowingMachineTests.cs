@@ -13,9 +13,9 @@ public sealed class ThrowingMachineTests
     public void The_failing_command_in_a_batch_is_identified_and_skipped() =>
         Play(async world =>
         {
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             await world.Leader.Group().TakeSnapshotAsync();
-            await NodeWorld.WriteAsync(world.Leader, "two");
+            await MemoryCluster.WriteAsync(world.Leader, "two");
 
             LogIndex entry = await PoisonAsync(world, ["three", Poison, "four"]);
 
@@ -37,10 +37,10 @@ public sealed class ThrowingMachineTests
                 () => world.Nodes.Values.All(static node => node.Group().Halted is null),
                 "all go on"
             );
-            await NodeWorld.WriteAsync(world.Nodes["c"], "five");
+            await MemoryCluster.WriteAsync(world.Nodes["c"], "five");
             foreach (GraftNode node in world.Nodes.Values)
             {
-                Assert.Equal("one,two,three,four,five", await NodeWorld.ReadAsync(node));
+                Assert.Equal("one,two,three,four,five", await MemoryCluster.ReadAsync(node));
             }
 
             RejectedException never = await Assert.ThrowsAsync<RejectedException>(async () =>
@@ -54,7 +54,7 @@ public sealed class ThrowingMachineTests
         Play(
             async world =>
             {
-                await NodeWorld.WriteAsync(world.Leader, "one");
+                await MemoryCluster.WriteAsync(world.Leader, "one");
                 LogIndex entry = await PoisonAsync(world, [Poison], stopped: 2);
                 GraftNode stopped = world.Nodes["a"];
                 await world.World.UntilAsync(
@@ -68,7 +68,7 @@ public sealed class ThrowingMachineTests
 
                 Assert.Equal(RejectReason.SkipRefused, refused.Reason);
                 await world.World.UntilAsync(() => world.Nodes["c"].Group().IsLeader, "it still leads");
-                Assert.Equal($"one,{Poison}", await NodeWorld.ReadAsync(world.Nodes["c"]));
+                Assert.Equal($"one,{Poison}", await MemoryCluster.ReadAsync(world.Nodes["c"]));
             },
             "ab"
         );
@@ -79,7 +79,7 @@ public sealed class ThrowingMachineTests
         Play(
             async world =>
             {
-                await NodeWorld.WriteAsync(world.Leader, "one");
+                await MemoryCluster.WriteAsync(world.Leader, "one");
                 LogIndex entry = await PoisonAsync(world, [Poison]);
 
                 await Assert.ThrowsAnyAsync<GraftException>(() =>
@@ -102,15 +102,15 @@ public sealed class ThrowingMachineTests
                     () => world.Nodes.Values.All(static node => node.Group().Halted is null),
                     "all go on"
                 );
-                await NodeWorld.WriteAsync(world.Nodes["b"], "two");
-                Assert.Equal("one,two", await NodeWorld.ReadAsync(world.Nodes["c"]));
+                await MemoryCluster.WriteAsync(world.Nodes["b"], "two");
+                Assert.Equal("one,two", await MemoryCluster.ReadAsync(world.Nodes["c"]));
             },
             hasSnapshots: false
         );
 
     [Fact]
     public void An_on_disk_state_skips_the_entry_after_a_restart() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var disks = new Dictionary<string, TestStateDisk>
             {
@@ -120,7 +120,7 @@ public sealed class ThrowingMachineTests
             };
             world.Around = (name, _) => new TestDiskMachine(disks[name]) { Poison = Poison };
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             LogIndex entry = await PoisonAsync(world, [Poison]);
 
             GraftException told = await Assert.ThrowsAnyAsync<GraftException>(() =>
@@ -138,9 +138,9 @@ public sealed class ThrowingMachineTests
                 () => world.Nodes.Values.All(static node => node.Group().Halted is null),
                 "all go on"
             );
-            await NodeWorld.WriteAsync(world.Nodes["b"], "two");
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "two");
             Assert.All(disks.Values, static disk => Assert.DoesNotContain(Poison, disk.Committed.Lines));
-            Assert.Equal("one,two", await NodeWorld.ReadAsync(world.Nodes["c"]));
+            Assert.Equal("one,two", await MemoryCluster.ReadAsync(world.Nodes["c"]));
 
             static bool AsksForStart(GraftNode node) =>
                 node.Group().Halted!.Message.Contains("Restart this node", StringComparison.Ordinal);
@@ -149,7 +149,7 @@ public sealed class ThrowingMachineTests
     // Each node has then applied the entry by the time it reaches the skip in the log.
     [Fact]
     public void A_skipped_entry_stays_skipped_after_the_bug_is_fixed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             bool isCorrected = false;
             world.Around = (_, machine) =>
@@ -158,7 +158,7 @@ public sealed class ThrowingMachineTests
                 return new UnsavedMachine(machine, isSavedEmpty: true);
             };
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
+            await MemoryCluster.WriteAsync(world.Leader, "one");
             LogIndex entry = await PoisonAsync(world, [Poison]);
             await world.Nodes["a"].Group().SkipAsync(entry, default, CancellationToken.None);
             await world.World.UntilAsync(
@@ -185,13 +185,13 @@ public sealed class ThrowingMachineTests
                 () => world.Nodes.Values.All(static node => node.Group().Halted is null),
                 "all go on"
             );
-            await NodeWorld.WriteAsync(world.Nodes["b"], "two");
-            Assert.Equal("one,two", await NodeWorld.ReadAsync(world.Nodes["c"]));
+            await MemoryCluster.WriteAsync(world.Nodes["b"], "two");
+            Assert.Equal("one,two", await MemoryCluster.ReadAsync(world.Nodes["c"]));
         });
 
     [Fact]
     public void The_host_log_has_the_entry_and_the_stack_trace() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new ThrownLog();
             world.Configure = (_, options) => options.Logger = log;
@@ -202,7 +202,7 @@ public sealed class ThrowingMachineTests
             };
             GraftNode node = await world.StartAsync("a");
 
-            await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(node, Poison));
+            await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.WriteAsync(node, Poison));
             await world.World.UntilAsync(() => log.Thrown.Count > 0, "it's in the log");
 
             (string line, Exception thrown) = Assert.Single(log.Thrown);
@@ -211,10 +211,10 @@ public sealed class ThrowingMachineTests
         });
 
     /// <summary>Sends the commands concurrently and waits until the nodes have halted on the poisoned one.</summary>
-    private static async Task<LogIndex> PoisonAsync(NodeWorld world, string[] commands, int stopped = 3)
+    private static async Task<LogIndex> PoisonAsync(MemoryCluster world, string[] commands, int stopped = 3)
     {
         GraftNode leader = world.Leader;
-        Task[] writes = [.. commands.Select(command => NodeWorld.WriteAsync(leader, command))];
+        Task[] writes = [.. commands.Select(command => MemoryCluster.WriteAsync(leader, command))];
         foreach (Task write in writes)
         {
             try
@@ -237,8 +237,8 @@ public sealed class ThrowingMachineTests
         return world.Nodes["a"].Group().Halted!.Index;
     }
 
-    private static void Play(Func<NodeWorld, Task> story, string poisoned = "abc", bool hasSnapshots = true) =>
-        NodeWorld.Play(async world =>
+    private static void Play(Func<MemoryCluster, Task> story, string poisoned = "abc", bool hasSnapshots = true) =>
+        MemoryCluster.Play(async world =>
         {
             world.Around = (name, machine) =>
             {

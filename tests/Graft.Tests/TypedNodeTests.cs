@@ -12,7 +12,7 @@ public sealed class TypedNodeTests
 {
     [Fact]
     public void An_old_node_halts_on_a_new_command_until_upgraded() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, Bank> banks = [];
             HashSet<string> updated = new(StringComparer.Ordinal) { "a", "b" };
@@ -50,7 +50,7 @@ public sealed class TypedNodeTests
 
     [Fact]
     public void A_leader_whose_program_does_not_know_a_command_refuses_it_before_it_is_proposed() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, Bank> banks = [];
             world.Around = (name, _) =>
@@ -70,7 +70,7 @@ public sealed class TypedNodeTests
 
     [Fact]
     public void All_nodes_resume_after_skipping_a_command_that_threw() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             Dictionary<string, Bank> banks = [];
             world.Around = (name, _) => Machine<OldOrder>(banks[name] = new Bank());
@@ -127,7 +127,7 @@ public sealed class TypedNodeTests
         await node.Group()
             .WriteCheckedAsync(new CommandCodec<TOrder>(Json<TOrder>()).Write(order), CancellationToken.None);
 
-    private static async Task LeadsAsync(NodeWorld world, string name)
+    private static async Task LeadsAsync(MemoryCluster world, string name)
     {
         await world.World.UntilAsync(
             () => world.Nodes.Values.Any(static node => node.Group().IsLeader),

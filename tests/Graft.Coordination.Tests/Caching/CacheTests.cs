@@ -93,7 +93,7 @@ public sealed class CacheTests
     /// <summary>Timers stop while a machine sleeps, so no log entry has expired the cache entry yet.</summary>
     [Fact]
     public void An_entry_that_has_expired_while_the_machine_slept_is_gone() =>
-        NodeWorld.Play(static async world =>
+        MemoryCluster.Play(static async world =>
         {
             var clock = new SkewedTime(world.World.Time, TimeSpan.Zero);
             world.Clock = _ => clock;

@@ -9,13 +9,13 @@ internal sealed class LockCluster
     private readonly Dictionary<string, GraftCoordination> _nodes = [];
     private readonly List<GraftCoordination> _programs = [];
 
-    private LockCluster(NodeWorld world)
+    private LockCluster(MemoryCluster world)
     {
         World = world;
         world.Others = static (_, group) => GraftCoordination.MachineOf(group);
     }
 
-    internal NodeWorld World { get; }
+    internal MemoryCluster World { get; }
 
     internal TimeSpan Now => World.World.Time.Elapsed;
 
@@ -23,7 +23,7 @@ internal sealed class LockCluster
     internal string Leader => World.Nodes.First(static node => node.Value.Group(CoordinationGroup.Id).IsLeader).Key;
 
     internal static void Play(Func<LockCluster, Task> story, ulong seed = 1) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 var town = new LockCluster(world);
@@ -92,7 +92,10 @@ internal sealed class LockCluster
 
     private GraftCoordination Connect(string host)
     {
-        var options = new ClientOptions { Seeds = [NodeWorld.At("a"), NodeWorld.At("b"), NodeWorld.At("c")] };
+        var options = new ClientOptions
+        {
+            Seeds = [MemoryCluster.At("a"), MemoryCluster.At("b"), MemoryCluster.At("c")],
+        };
         var seams = new ClientSeams
         {
             Network = World.Network.At(host),

@@ -169,7 +169,7 @@ public sealed class LockTests
             };
             ServiceProvider host = new ServiceCollection()
                 .AddGraftLocks(static options => options.Holder = "web-1")
-                .AddGraftCoordination(new ClientOptions { Seeds = [NodeWorld.At("b")] }, seams)
+                .AddGraftCoordination(new ClientOptions { Seeds = [MemoryCluster.At("b")] }, seams)
                 .BuildServiceProvider();
 
             await host.GetRequiredService<IGraftLocks>().AcquireAsync("invoice");

@@ -12,7 +12,7 @@ public sealed class DictionaryWorldTests
     [InlineData(1)]
     [InlineData(2)]
     public void No_confirmed_change_is_lost_while_nodes_are_killed_and_watchers_end_at_the_last_state(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 world.Others = static (_, group) => GraftCoordination.MachineOf(group);
@@ -87,7 +87,7 @@ public sealed class DictionaryWorldTests
 
     [Fact]
     public void An_external_watcher_sees_changes_rolled_back_by_quorum_loss_recovery() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, group) => GraftCoordination.MachineOf(group);
             await world.StartThreeAsync();
@@ -118,7 +118,7 @@ public sealed class DictionaryWorldTests
 
     [Fact]
     public void A_local_read_asks_no_other_node() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, group) => GraftCoordination.MachineOf(group);
             await world.StartThreeAsync();
@@ -134,7 +134,7 @@ public sealed class DictionaryWorldTests
 
     [Fact]
     public void An_entry_expires_on_all_nodes_without_further_writes() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             world.Others = static (_, group) => GraftCoordination.MachineOf(group);
             await world.StartThreeAsync();
@@ -154,16 +154,16 @@ public sealed class DictionaryWorldTests
             }
         });
 
-    private static GraftCoordination Member(NodeWorld world, string name) =>
+    private static GraftCoordination Member(MemoryCluster world, string name) =>
         GraftCoordination.Of(world.Nodes[name], world.World.Time);
 
     // A separate method, because in async code the analyzers require CancelAsync, which would run outside the
     // simulation.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
-    private static GraftCoordination Outside(NodeWorld world, string host) =>
+    private static GraftCoordination Outside(MemoryCluster world, string host) =>
         GraftCoordination.Connect(
-            new ClientOptions { Seeds = [NodeWorld.At("a"), NodeWorld.At("b"), NodeWorld.At("c")] },
+            new ClientOptions { Seeds = [MemoryCluster.At("a"), MemoryCluster.At("b"), MemoryCluster.At("c")] },
             new ClientSeams
             {
                 Network = world.Network.At(host),

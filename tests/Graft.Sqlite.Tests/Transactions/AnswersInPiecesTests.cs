@@ -220,7 +220,7 @@ public sealed class AnswersInPiecesTests
         return pieces;
     }
 
-    private static void Play(Func<NodeWorld, Func<string, SqliteDatabase>, Task> story) =>
+    private static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story) =>
         ClusterTests.Play(
             async (world, at) =>
             {

@@ -26,7 +26,7 @@ public sealed class LostNodeTests
                     Seed = 7,
                 };
                 await using var client = new GraftClient(
-                    new ClientOptions { Seeds = [.. world.Nodes.Keys.Select(NodeWorld.At)] },
+                    new ClientOptions { Seeds = [.. world.Nodes.Keys.Select(MemoryCluster.At)] },
                     seams
                 );
                 await using SqlTransaction transaction = await SqlTransaction.BeginAsync(

@@ -105,7 +105,8 @@ public sealed class OpenTransactionTests
                     $"{committed}|3|3",
                     await TextAsync(
                         at("c"),
-                        "SELECT count(*), min(n), max(n) FROM (SELECT count(c.id) AS n FROM parent p LEFT JOIN child c ON "
+                        "SELECT count(*), min(n), max(n) FROM (SELECT count(c.id) AS n FROM parent p LEFT "
+                            + "JOIN child c ON "
                             + "c.parent=p.id GROUP BY p.id)"
                     )
                 );
@@ -503,7 +504,7 @@ public sealed class OpenTransactionTests
             }
         );
 
-    private static void Play(Func<NodeWorld, Func<string, SqliteDatabase>, Task> story) =>
+    private static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story) =>
         ClusterTests.Play(
             async (world, at) =>
             {

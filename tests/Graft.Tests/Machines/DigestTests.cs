@@ -12,11 +12,11 @@ public sealed class DigestTests
             async (world, alarms, _) =>
             {
                 await world.StartThreeAsync();
-                await NodeWorld.WriteAsync(world.Leader, "one");
+                await MemoryCluster.WriteAsync(world.Leader, "one");
                 string wrong = world.Nodes.First(node => !node.Value.Group().IsLeader).Key;
                 await world.World.UntilAsync(() => world.Machines[wrong].Applied.Count == 1, "it's applied");
                 world.Machines[wrong].Applied[0] = "bent";
-                await NodeWorld.WriteAsync(world.Leader, "two");
+                await MemoryCluster.WriteAsync(world.Leader, "two");
 
                 await world.World.UntilAsync(() => world.Nodes[wrong].Group().Halted is not null, "it's found");
 
@@ -26,7 +26,7 @@ public sealed class DigestTests
                     StringComparison.Ordinal
                 );
                 GraftException refused = await Assert.ThrowsAnyAsync<GraftException>(() =>
-                    NodeWorld.ReadAsync(world.Nodes[wrong])
+                    MemoryCluster.ReadAsync(world.Nodes[wrong])
                 );
                 Assert.Contains("in the minority", refused.Message, StringComparison.Ordinal);
                 await world.World.UntilAsync(() => world.Nodes[wrong].Group().Halted is null, "it has another state");
@@ -45,8 +45,8 @@ public sealed class DigestTests
                     Assert.Contains("differ after entry", node.Group().Divergence, StringComparison.Ordinal)
                 );
 
-                await NodeWorld.WriteAsync(world.Nodes[wrong], "three");
-                Assert.Equal("one,two,three", await NodeWorld.ReadAsync(world.Nodes[wrong]));
+                await MemoryCluster.WriteAsync(world.Nodes[wrong], "three");
+                Assert.Equal("one,two,three", await MemoryCluster.ReadAsync(world.Nodes[wrong]));
                 await world.World.DelayAsync(Interval * 2);
                 Assert.All(world.Nodes.Values, static node => Assert.Null(node.Group().Divergence));
                 Assert.Equal(4, alarms.Count);
@@ -60,9 +60,9 @@ public sealed class DigestTests
             {
                 await world.StartThreeAsync();
                 GraftNode wrong = world.Leader;
-                await NodeWorld.WriteAsync(wrong, "one");
+                await MemoryCluster.WriteAsync(wrong, "one");
                 world.Machines[world.Nodes.Single(node => node.Value == wrong).Key].Applied[0] = "bent";
-                await NodeWorld.WriteAsync(wrong, "two");
+                await MemoryCluster.WriteAsync(wrong, "two");
 
                 await world.World.UntilAsync(
                     () =>
@@ -72,9 +72,9 @@ public sealed class DigestTests
                     "another leads"
                 );
 
-                Assert.Equal("3:three", await NodeWorld.WriteAsync(world.Leader, "three"));
+                Assert.Equal("3:three", await MemoryCluster.WriteAsync(world.Leader, "three"));
                 await world.World.UntilAsync(() => wrong.Group().Halted is null, "it has another state");
-                Assert.Equal("one,two,three", await NodeWorld.ReadAsync(wrong));
+                Assert.Equal("one,two,three", await MemoryCluster.ReadAsync(wrong));
             }
         );
 
@@ -85,10 +85,10 @@ public sealed class DigestTests
             {
                 await world.StartAsync("a");
                 await world.StartAsync("b", "a");
-                await NodeWorld.WriteAsync(world.Leader, "one");
+                await MemoryCluster.WriteAsync(world.Leader, "one");
                 await world.World.UntilAsync(() => world.Machines["b"].Applied.Count == 1, "it's applied");
                 world.Machines["b"].Applied[0] = "bent";
-                await NodeWorld.WriteAsync(world.Leader, "two");
+                await MemoryCluster.WriteAsync(world.Leader, "two");
 
                 await world.World.UntilAsync(() => alarms.Count == 2, "both are told");
 
@@ -102,7 +102,7 @@ public sealed class DigestTests
                 );
                 await world.World.DelayAsync(Interval);
                 Assert.All(world.Nodes.Values, node => Assert.Null(node.Group().Halted));
-                Assert.Equal("3:three", await NodeWorld.WriteAsync(world.Nodes["b"], "three"));
+                Assert.Equal("3:three", await MemoryCluster.WriteAsync(world.Nodes["b"], "three"));
             }
         );
 
@@ -115,10 +115,10 @@ public sealed class DigestTests
                     options.JoinAs = name == "d" ? MemberKind.Learner : MemberKind.Voter;
                 await world.StartThreeAsync();
                 await world.StartAsync("d", "a");
-                await NodeWorld.WriteAsync(world.Leader, "one");
+                await MemoryCluster.WriteAsync(world.Leader, "one");
                 await world.World.UntilAsync(() => world.Machines["d"].Applied.Count == 1, "it's applied");
                 world.Machines["d"].Applied[0] = "bent";
-                await NodeWorld.WriteAsync(world.Leader, "two");
+                await MemoryCluster.WriteAsync(world.Leader, "two");
 
                 await world.World.UntilAsync(() => world.Nodes["d"].Group().Halted is not null, "it's found");
 
@@ -144,7 +144,7 @@ public sealed class DigestTests
                 {
                     for (int i = 0; i < 5; i++)
                     {
-                        await NodeWorld.WriteAsync(world.Leader, $"c{round}-{i}");
+                        await MemoryCluster.WriteAsync(world.Leader, $"c{round}-{i}");
                     }
 
                     if (round % 3 == 0)
@@ -191,7 +191,7 @@ public sealed class DigestTests
             async (world, _, made) =>
             {
                 await world.StartThreeAsync();
-                await NodeWorld.WriteAsync(world.Leader, "one");
+                await MemoryCluster.WriteAsync(world.Leader, "one");
                 await world.World.DelayAsync(Interval * 2);
                 LogIndex applied = world.Leader.Group().Applied;
 
@@ -235,9 +235,9 @@ public sealed class DigestTests
 
     // The scenario receives the alarms raised and the state machines by node name.
     private static void Play(
-        Func<NodeWorld, List<(string Node, GroupAlarm Alarm)>, SortedDictionary<string, DigestMachine>, Task> story
+        Func<MemoryCluster, List<(string Node, GroupAlarm Alarm)>, SortedDictionary<string, DigestMachine>, Task> story
     ) =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var alarms = new List<(string, GroupAlarm)>();
             var made = new SortedDictionary<string, DigestMachine>(StringComparer.Ordinal);

@@ -18,7 +18,7 @@ public sealed class LogReplayTests
     [Theory]
     [MemberData(nameof(Seeds))]
     public void A_replay_that_stops_anywhere_has_the_state_of_a_node_that_stopped_there(ulong seed) =>
-        NodeWorld.Play(
+        MemoryCluster.Play(
             async world =>
             {
                 var random = new SeededRandom(seed);
@@ -80,7 +80,7 @@ public sealed class LogReplayTests
 
     [Fact]
     public void A_replay_stops_before_the_first_later_command() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (LogCopy copy, List<string> written) = await WriteAsync(world, 30);
             foreach (StoredEntry entry in copy.Entries.Where(static entry => entry.Kind == EntryKind.Command))
@@ -105,7 +105,7 @@ public sealed class LogReplayTests
     /// <summary>The skip is recorded in a later entry, possibly after the end of the replay.</summary>
     [Fact]
     public void Skipped_entries_are_not_applied() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             const string Poison = "poison";
             world.Around = static (_, machine) =>
@@ -114,8 +114,8 @@ public sealed class LogReplayTests
                 return machine;
             };
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "one");
-            await Assert.ThrowsAnyAsync<GraftException>(() => NodeWorld.WriteAsync(world.Leader, Poison));
+            await MemoryCluster.WriteAsync(world.Leader, "one");
+            await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.WriteAsync(world.Leader, Poison));
             await world.World.UntilAsync(
                 () => world.Nodes.Values.All(static node => node.Group().Halted is not null),
                 "all have stopped"
@@ -126,7 +126,7 @@ public sealed class LogReplayTests
                 () => world.Nodes.Values.All(static node => node.Group().Halted is null),
                 "all go on"
             );
-            await NodeWorld.WriteAsync(world.Leader, "two");
+            await MemoryCluster.WriteAsync(world.Leader, "two");
             var copy = new LogCopy(new SeededRandom(1));
             await copy.FollowAsync(world.Leader.Group());
             LogIndex[] skipped = [.. copy.Entries.Select(static each => LogReplay.SkippedBy(each)).OfType<LogIndex>()];
@@ -158,7 +158,7 @@ public sealed class LogReplayTests
 
     [Fact]
     public void A_snapshot_is_refused_that_is_beyond_the_end_or_has_a_skipped_entry() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (LogCopy copy, List<string> _) = await WriteAsync(world, 5);
             EntryId last = await world.Nodes["a"].Group().TakeSnapshotAsync();
@@ -183,7 +183,7 @@ public sealed class LogReplayTests
 
     [Fact]
     public void A_replay_applies_entries_up_to_the_first_invalid_one() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             (LogCopy copy, List<string> _) = await WriteAsync(world, 9);
             List<StoredEntry> log = copy.Entries;
@@ -216,7 +216,7 @@ public sealed class LogReplayTests
             }
         });
 
-    private static async Task<(LogCopy Copy, List<string> Written)> WriteAsync(NodeWorld world, int count)
+    private static async Task<(LogCopy Copy, List<string> Written)> WriteAsync(MemoryCluster world, int count)
     {
         var random = new SeededRandom((ulong)count);
         GraftNode node = await world.StartAsync("a");
@@ -224,7 +224,7 @@ public sealed class LogReplayTests
         for (int i = 0; i < count; i++)
         {
             written.Add($"c{i}");
-            await NodeWorld.WriteAsync(node, written[i]);
+            await MemoryCluster.WriteAsync(node, written[i]);
             await world.World.DelayAsync(TimeSpan.FromMilliseconds(random.Next(0, 9)));
         }
 
@@ -233,14 +233,14 @@ public sealed class LogReplayTests
         return (copy, written);
     }
 
-    private static MachineContext ContextOf(NodeWorld world) =>
+    private static MachineContext ContextOf(MemoryCluster world) =>
         new(world.Nodes["a"].Cluster, new NodeId(99), GraftNode.DefaultGroup);
 
     private static string TextOf(TestStateDisk.Content content) =>
         string.Join('\n', content.Rows.Select(static row => $"{row.Key} {Convert.ToHexString(row.Value)}"));
 
     /// <summary>Simulates clients, some of which retry or abandon writes.</summary>
-    private sealed class History(NodeWorld world, SeededRandom random)
+    private sealed class History(MemoryCluster world, SeededRandom random)
     {
         private readonly List<ulong> _sessions = [];
         private int _written;
@@ -268,7 +268,7 @@ public sealed class LogReplayTests
                 }
                 else if (random.Chance(60))
                 {
-                    await group.AnnounceAsync(new NodeId((ulong)random.Next(50, 60)), NodeWorld.At("elsewhere"));
+                    await group.AnnounceAsync(new NodeId((ulong)random.Next(50, 60)), MemoryCluster.At("elsewhere"));
                 }
                 else
                 {

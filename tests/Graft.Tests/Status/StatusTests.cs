@@ -66,10 +66,10 @@ public sealed class StatusTests
 
     [Fact]
     public void Node_status_lists_groups_and_peer_links() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await NodeWorld.WriteAsync(world.Leader, "a");
+            await MemoryCluster.WriteAsync(world.Leader, "a");
 
             NodeStatus status = await world.Leader.StatusAsync();
 
@@ -253,7 +253,7 @@ public sealed class StatusTests
 
     [Fact]
     public void A_node_is_alive_before_it_is_up_and_ready_when_it_leads_or_follows() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var hosted = new HostedNode();
             Assert.Equal(HealthStatus.Healthy, (await CheckAsync(new GraftLiveness([hosted]))).Status);
@@ -277,7 +277,7 @@ public sealed class StatusTests
 
     [Fact]
     public void A_lost_quorum_is_named() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
             await world.StopAsync("b");
@@ -359,7 +359,7 @@ public sealed class StatusTests
 
     [Fact]
     public void A_cancelled_health_check_does_not_wait_for_a_group() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var hosted = new HostedNode { Node = await world.StartAsync("a") };
 
@@ -373,7 +373,7 @@ public sealed class StatusTests
 
     [Fact]
     public void Network_events_are_throttled_per_kind() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new TestLog();
             world.Configure = (_, options) => options.Logger = log;
@@ -382,7 +382,7 @@ public sealed class StatusTests
             {
                 IConnection knocking = await world
                     .Network.At("balancer")
-                    .ConnectAsync(NodeWorld.At("a"), CancellationToken.None);
+                    .ConnectAsync(MemoryCluster.At("a"), CancellationToken.None);
                 await knocking.DisposeAsync();
             }
 
@@ -391,7 +391,7 @@ public sealed class StatusTests
                     .OpenAsync(
                         new CallConnectionOptions { Cluster = new ClusterId(4711) },
                         world.Network.At("lost"),
-                        NodeWorld.At("a"),
+                        MemoryCluster.At("a"),
                         world.World.Time,
                         CancellationToken.None
                     )
@@ -407,7 +407,7 @@ public sealed class StatusTests
 
     [Fact]
     public void Two_simultaneous_link_failures_are_both_logged() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new TestLog();
             world.Configure = (name, options) => options.Logger = name == "a" ? log : null;

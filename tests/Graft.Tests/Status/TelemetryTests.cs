@@ -251,7 +251,7 @@ public sealed class TelemetryTests
 
     [Fact]
     public void Link_changes_are_logged_with_node_names_and_ids() =>
-        NodeWorld.Play(async world =>
+        MemoryCluster.Play(async world =>
         {
             var log = new TestLog();
             world.Configure = (name, options) =>

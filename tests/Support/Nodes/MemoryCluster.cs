@@ -9,12 +9,12 @@ namespace Graft.Tests;
 /// <summary>
 /// A test cluster of complete nodes that run on one thread, with in-memory disks and an in-memory network.
 /// </summary>
-internal sealed class NodeWorld
+internal sealed class MemoryCluster
 {
     private readonly SeededRandom _random;
     private readonly HashSet<string> _silenced = [];
 
-    private NodeWorld(WorldContext world, ulong seed) => (World, _random) = (world, new SeededRandom(seed));
+    private MemoryCluster(WorldContext world, ulong seed) => (World, _random) = (world, new SeededRandom(seed));
 
     internal WorldContext World { get; }
 
@@ -60,10 +60,10 @@ internal sealed class NodeWorld
 
     internal GraftNode Leader => Nodes.Values.Single(node => node.Group().IsLeader);
 
-    internal static void Play(Func<NodeWorld, Task> story, ulong seed = 1) =>
+    internal static void Play(Func<MemoryCluster, Task> story, ulong seed = 1) =>
         WorldContext.Run(
             seed,
-            world => new NodeWorld(world, seed).TellAsync(story),
+            world => new MemoryCluster(world, seed).TellAsync(story),
             TimeSpan.FromMinutes(30),
             clockMoves: true
         );
@@ -193,7 +193,7 @@ internal sealed class NodeWorld
         return copy;
     }
 
-    private async Task TellAsync(Func<NodeWorld, Task> story)
+    private async Task TellAsync(Func<MemoryCluster, Task> story)
     {
         try
         {

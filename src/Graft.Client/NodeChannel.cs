@@ -7,7 +7,7 @@ namespace Graft.Client;
 /// <remarks>
 /// A connection to a seed address accepts whichever node responds there, and is bound to that node from then on.
 /// </remarks>
-internal sealed class NodeLine : IAsyncDisposable
+internal sealed class NodeChannel : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly Nodes _nodes;
@@ -22,7 +22,7 @@ internal sealed class NodeLine : IAsyncDisposable
     private IOException? _lastError;
     private string _name = "";
 
-    internal NodeLine(Nodes nodes, NodeId? node, NodeAddress address, BackOff backOff, TimeProvider time)
+    internal NodeChannel(Nodes nodes, NodeId? node, NodeAddress address, BackOff backOff, TimeProvider time)
     {
         (_nodes, _node, _address, _backOff, _time) = (nodes, node, address, backOff, time);
         _line = new CallLine(OpenAsync, address.ToString(), time);
