@@ -10,7 +10,11 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Deleted_rows_are_restored_alongside_later_rows()
     {
-        using Recovery undone = Recovery.Of(Orders, "DELETE FROM orders;", "INSERT INTO orders VALUES (9, 'dan', 4);");
+        using UndoneWrite undone = UndoneWrite.Of(
+            Orders,
+            "DELETE FROM orders;",
+            "INSERT INTO orders VALUES (9, 'dan', 4);"
+        );
 
         Assert.Equal("1|ada|1.5 2|bob| 3|cy|3.0 9|dan|4.0", undone.Read("orders"));
         Assert.Equal((3, 0, 0), undone.Counts("orders"));
@@ -19,7 +23,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Updated_rows_are_reverted_unless_they_were_updated_again()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders,
             "UPDATE orders SET buyer = upper(buyer), total = 0;",
             "UPDATE orders SET total = 7 WHERE id = 2;"
@@ -33,7 +37,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_row_is_skipped_if_a_later_one_has_its_unique_value()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders,
             "DELETE FROM orders;",
             "INSERT INTO orders VALUES (1, 'eve', 5), (8, 'CY', 6);"
@@ -58,7 +62,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Rows_that_reference_a_row_whose_key_is_taken_are_skipped_too()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Shop.Replace("KEY, buyer", "KEY AUTOINCREMENT, buyer", StringComparison.Ordinal),
             "DELETE FROM orders;",
             "INSERT INTO orders(id, buyer) VALUES (1, 'eve'), (2, 'dan');"
@@ -74,7 +78,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Rows_can_be_restored_under_new_ids_along_with_their_references()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Shop,
             "DELETE FROM orders;",
             "INSERT INTO orders(buyer) VALUES ('eve'), ('dan');"
@@ -88,7 +92,11 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_second_undo_duplicates_no_row_even_if_the_restored_rows_have_changed()
     {
-        using Recovery undone = Recovery.Of(Shop, "DELETE FROM orders;", "INSERT INTO orders(buyer) VALUES ('eve');");
+        using UndoneWrite undone = UndoneWrite.Of(
+            Shop,
+            "DELETE FROM orders;",
+            "INSERT INTO orders(buyer) VALUES ('eve');"
+        );
         undone.Files.Live.Execute("UPDATE orders SET buyer = upper(buyer); DELETE FROM lines");
 
         UndoPlan second = undone.Files.Plan();
@@ -100,7 +108,11 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_second_undo_restores_a_skipped_row_once_its_conflict_is_gone()
     {
-        using Recovery undone = Recovery.Of(Orders, "DELETE FROM orders;", "INSERT INTO orders VALUES (8, 'CY', 6);");
+        using UndoneWrite undone = UndoneWrite.Of(
+            Orders,
+            "DELETE FROM orders;",
+            "INSERT INTO orders VALUES (8, 'CY', 6);"
+        );
         undone.Files.Live.Execute("DELETE FROM orders WHERE id IN (1, 8)");
 
         undone.Files.Plan();
@@ -113,7 +125,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_later_row_that_is_identical_does_not_stop_renumbering()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t(a) VALUES ('tea'), ('jam');",
             "DELETE FROM t;",
             "INSERT INTO t(a) VALUES ('tea'), ('ham');"
@@ -126,7 +138,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_rowid_that_is_taken_after_the_plan_is_replaced_when_the_script_runs()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Shop,
             "DELETE FROM orders;",
             "",
@@ -143,7 +155,7 @@ public sealed class UndoPlannerTests
     [InlineData("DELETE FROM orders WHERE id = 3; INSERT INTO orders(buyer) VALUES ('eve');", "1|1|a 2|2|b")]
     public void A_row_is_restored_to_an_updated_parent_but_not_to_a_replaced_one(string later, string expected)
     {
-        using Recovery undone = Recovery.Of(Shop, "DELETE FROM lines;", later);
+        using UndoneWrite undone = UndoneWrite.Of(Shop, "DELETE FROM lines;", later);
 
         Assert.Equal(expected, undone.Read("lines"));
     }
@@ -151,7 +163,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_row_is_not_restored_to_a_composite_key_whose_own_parent_was_replaced()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE o(id INTEGER PRIMARY KEY, who);"
                 + "CREATE TABLE line(o REFERENCES o ON DELETE CASCADE, n, PRIMARY KEY (o, n)) WITHOUT ROWID;"
                 + "CREATE TABLE parcel(o, n, FOREIGN KEY (o, n) REFERENCES line);"
@@ -167,7 +179,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_row_that_the_write_replaced_does_not_take_over_the_children_of_its_replacement()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE u(id INTEGER PRIMARY KEY, who); CREATE TABLE o(u REFERENCES u);"
                 + "INSERT INTO u(who) VALUES ('ann'), ('bob');",
             "DELETE FROM u; INSERT INTO u(who) VALUES ('eve');",
@@ -191,7 +203,7 @@ public sealed class UndoPlannerTests
             "CREATE INDEX totals ON orders(id, buyer); CREATE VIRTUAL TABLE pages USING fts5(text);"
             + "INSERT INTO pages VALUES ('one');";
 
-        using Recovery undone = Recovery.Of(Orders + schema, write, later);
+        using UndoneWrite undone = UndoneWrite.Of(Orders + schema, write, later);
 
         Assert.Contains(expected, undone.Table(table).Omission, StringComparison.Ordinal);
         Assert.False(undone.Plan.IsComplete);
@@ -203,7 +215,7 @@ public sealed class UndoPlannerTests
     [InlineData("DROP TABLE orders;")]
     public void Rows_that_no_longer_fit_their_table_go_to_the_side_table(string later)
     {
-        using Recovery undone = Recovery.Of(Orders, "DELETE FROM orders WHERE id = 1;", later);
+        using UndoneWrite undone = UndoneWrite.Of(Orders, "DELETE FROM orders WHERE id = 1;", later);
 
         Assert.Equal((0, 0, 1), undone.Counts("orders"));
         Assert.StartsWith("1|ada|1.5|id=1|", undone.Read("graft_undo_7_orders"), StringComparison.Ordinal);
@@ -212,7 +224,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Rows_with_null_in_their_primary_key_are_told_apart()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE t(a, k TEXT PRIMARY KEY); INSERT INTO t VALUES (1, NULL), (2, NULL), (3, NULL);",
             "DELETE FROM t WHERE a = 1; UPDATE t SET a = 9 WHERE a = 2;",
             ""
@@ -239,7 +251,7 @@ public sealed class UndoPlannerTests
             + "DELETE FROM orders; DROP TABLE gone; UPDATE list SET place = -place;"
             + "UPDATE list SET place = 3 + place;";
         const string Later = "INSERT INTO orders(buyer) VALUES ('eve'); UPDATE c SET n = 9 WHERE id = 2;";
-        using Recovery undone = Recovery.Of(Schema, Write, Later);
+        using UndoneWrite undone = UndoneWrite.Of(Schema, Write, Later);
         await using TestDatabase node = await TestDatabase.OpenAsync(o => o with { Rules = SqlRules.All[rules - 1] });
         Assert.Null((await node.ExecuteAsync(Schema + Write + Later)).FirstFailure);
 
@@ -264,7 +276,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_row_that_was_restored_and_then_changed_is_not_duplicated()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders,
             "DELETE FROM orders WHERE id = 2;",
             "INSERT INTO orders VALUES (2, 'bob', 8);"
@@ -276,7 +288,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Rows_without_a_key_are_restored_alongside_later_rows()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE log(text); INSERT INTO log VALUES ('a'), ('b'), ('b');",
             "DELETE FROM log;",
             "INSERT INTO log VALUES ('c'), ('d');"
@@ -288,7 +300,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void On_conflict_replace_does_not_overwrite_a_later_row()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE t(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, a); INSERT INTO t VALUES (1, 'old');",
             "DELETE FROM t;",
             "INSERT INTO t VALUES (1, 'new');"
@@ -300,7 +312,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Rows_that_refer_to_each_other_come_back_in_an_order_that_keys_allow()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE lines(id INTEGER PRIMARY KEY, parent REFERENCES heads ON DELETE CASCADE);"
                 + "CREATE TABLE heads(id INTEGER PRIMARY KEY, above REFERENCES heads ON DELETE CASCADE);"
                 + "INSERT INTO heads VALUES (3, NULL), (2, 3), (1, 2), (7, NULL); "
@@ -316,7 +328,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_counter_maintained_by_a_trigger_is_not_adjusted_twice()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE goods(id INTEGER PRIMARY KEY, stock INTEGER); CREATE TABLE sold(good REFERENCES goods);"
                 + "CREATE TRIGGER s AFTER INSERT ON sold BEGIN UPDATE goods SET stock = stock - 1 WHERE id = "
                 + "new.good; END;"
@@ -337,7 +349,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_trigger_on_another_table_does_not_cause_later_rows_to_be_overwritten()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders + Unrelated,
             "DELETE FROM orders;",
             "INSERT INTO orders(buyer) VALUES ('eve');"
@@ -354,7 +366,7 @@ public sealed class UndoPlannerTests
     [InlineData("DELETE FROM newest; SELECT CASE WHEN 0 THEN ';' END; UPDATE orders SET total = 0")]
     public void Triggers_of_a_restored_row_change_no_other_row(string body)
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders
                 + "CREATE TABLE newest(id INTEGER PRIMARY KEY, buyer);"
                 + $"CREATE TRIGGER begin INSERT ON orders BEGIN {body}; END;"
@@ -371,7 +383,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_trigger_still_maintains_a_full_text_index_but_does_not_stamp_the_restored_row()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE doc(id INTEGER PRIMARY KEY, title, stamp);"
                 + "CREATE VIRTUAL TABLE \"se arch\" USING fts5(title);"
                 + "INSERT INTO doc VALUES (1, 'raft', 'old');"
@@ -393,7 +405,7 @@ public sealed class UndoPlannerTests
     [InlineData("BEFORE", "IGNORE", "a trigger skips it")]
     public void A_row_that_a_trigger_rejects_is_named(string time, string raise, string reason)
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders,
             "DELETE FROM orders;",
             $"CREATE TRIGGER t {time} INSERT ON orders WHEN new.id = 2 BEGIN SELECT RAISE({raise}); END;"
@@ -406,7 +418,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_replace_clause_that_was_added_after_the_write_replaces_no_row()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES (1, 'x');",
             "DELETE FROM t;",
             "DROP TABLE t; CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE ON CONFLICT REPLACE);"
@@ -434,7 +446,7 @@ public sealed class UndoPlannerTests
     [InlineData("CREATE TABLE k(code REFERENCES p(code) ON UPDATE CASCADE); INSERT INTO k VALUES ('B');", "k", "B")]
     public void An_update_does_not_cascade_to_a_later_row(string later, string table, string expected)
     {
-        using Recovery undone = Recovery.Of(Codes, Upper, later);
+        using UndoneWrite undone = UndoneWrite.Of(Codes, Upper, later);
 
         Assert.Equal("1|a 2|B", undone.Read("p"));
         Assert.StartsWith("1|a|1 2|B", undone.Read("c"), StringComparison.Ordinal);
@@ -464,7 +476,7 @@ public sealed class UndoPlannerTests
     [InlineData("DELETE FROM a WHERE id = 2;", "1|1|2 2|1|1 5|1|6 6|1|", 2)]
     public void A_row_that_violates_a_deferred_key_does_not_prevent_the_undo(string later, string expected, int left)
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE log(x); CREATE TABLE b(id INTEGER PRIMARY KEY,"
                 + "a REFERENCES a DEFERRABLE INITIALLY DEFERRED, b REFERENCES b DEFERRABLE INITIALLY DEFERRED);"
                 + "CREATE TRIGGER t AFTER INSERT ON b BEGIN INSERT INTO log VALUES (1); END;"
@@ -483,7 +495,7 @@ public sealed class UndoPlannerTests
     [InlineData("line(o, n)")]
     public void A_composite_key_follows_a_renumbered_row_instead_of_referencing_a_later_one(string parent)
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE o(id INTEGER PRIMARY KEY, who);"
                 + "CREATE TABLE line(o REFERENCES o ON DELETE CASCADE, n, item, PRIMARY KEY (o, n));"
                 + $"CREATE TABLE parcel(o, n, FOREIGN KEY (o, n) REFERENCES {parent} ON DELETE CASCADE);"
@@ -500,7 +512,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_reference_to_a_shared_primary_key_follows_the_row_that_owns_the_key()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE u(id INTEGER PRIMARY KEY, who);"
                 + "CREATE TABLE profile(u INTEGER PRIMARY KEY REFERENCES u ON DELETE CASCADE, bio);"
                 + "CREATE TABLE photo(profile REFERENCES profile ON DELETE CASCADE, who);"
@@ -517,7 +529,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void Every_row_that_is_left_alone_is_named()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, a);"
                 + "WITH n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 30) INSERT INTO t SELECT i, 0 FROM n;",
             "UPDATE t SET a = 1;",
@@ -535,7 +547,7 @@ public sealed class UndoPlannerTests
             + "INSERT INTO \"a \"\"b\" VALUES ('it''s', x'00ff'), ('é;', 9007199254740993),"
             + "('', CAST(x'6100ff' AS TEXT));";
 
-        using Recovery undone = Recovery.Of(Odd, "DELETE FROM \"a \"\"b\";", "");
+        using UndoneWrite undone = UndoneWrite.Of(Odd, "DELETE FROM \"a \"\"b\";", "");
 
         Assert.Equal(
             "''|CAST(X'6100FF' AS TEXT) 'it''s'|X'00FF' 'é;'|9007199254740993",
@@ -546,7 +558,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void A_dropped_table_is_created_again_and_added_rows_are_counted()
     {
-        using Recovery undone = Recovery.Of(
+        using UndoneWrite undone = UndoneWrite.Of(
             Orders
                 + "CREATE TABLE gone(id INTEGER PRIMARY KEY AUTOINCREMENT, a); CREATE INDEX i ON gone(a);"
                 + "INSERT INTO gone VALUES (1, 'x'), (9, 'y'); DELETE FROM gone WHERE id = 9;"
@@ -561,43 +573,5 @@ public sealed class UndoPlannerTests
         Assert.True(undone.Table("gone").IsRecreated);
         Assert.True(undone.Plan.IsComplete);
         Assert.Equal(1, undone.Table("orders").Added);
-    }
-
-    /// <summary>A database in which a write has been undone.</summary>
-    private sealed record Recovery(UndoFiles Files, UndoPlan Plan) : IDisposable
-    {
-        public void Dispose() => Files.Dispose();
-
-        internal static Recovery Of(string schema, string write, string later, string meanwhile = "")
-        {
-            const string Triggers =
-                "SELECT sql FROM sqlite_master WHERE type='trigger' AND tbl_name<>'gone' ORDER BY tbl_name, rowid";
-            var files = new UndoFiles();
-            files.Live.Execute(schema);
-            files.Mistake(() => files.Live.Execute(write));
-            files.Live.Execute($"SELECT 1; {later}");
-            UndoPlan plan = files.Plan();
-            files.Live.Execute($"SELECT 1; {meanwhile}");
-            List<string[]> triggers = files.Query(Triggers);
-            Assert.Null(files.TryWrite(files.Script));
-            Assert.Equal(triggers, files.Query(Triggers));
-            files.RecordOutcome(plan);
-            return new Recovery(files, plan);
-        }
-
-        internal string Read(string table, bool isQuoted = false) =>
-            string.Join(
-                ' ',
-                Files
-                    .Query($"SELECT * FROM {TableShape.Quoted(table)} ORDER BY 1", isQuoted)
-                    .Select(static row => string.Join('|', row))
-            );
-
-        internal UndoTablePlan Table(string name) => Assert.Single(Plan.Tables, table => table.Name == name);
-
-        internal string[] Reasons(string table) => [.. Table(table).Skipped.Select(static s => $"{s.Row}: {s.Reason}")];
-
-        internal (long Inserted, long Updated, long Left) Counts(string table) =>
-            (Table(table).Inserted, Table(table).Updated, Table(table).Skipped.Count);
     }
 }

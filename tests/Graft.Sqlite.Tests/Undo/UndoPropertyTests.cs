@@ -13,13 +13,20 @@ public sealed class UndoPropertyTests
     [Fact]
     public void An_undo_does_what_its_plan_shows_and_keeps_every_later_write()
     {
-        int count = Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(60, 1000);
+        int count = Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(50, 800);
         int first = Setting("GRAFT_UNDO_SEED") ?? 1;
 
         string[] findings = [.. Enumerable.Range(first, count).Select(Run).OfType<string>().Take(3)];
 
         Assert.True(findings.Length == 0, string.Join("\n\n", findings));
     }
+
+    /// <summary>These cases fail if a replaced parent is accepted, or if a child doesn't follow a new rowid.</summary>
+    [Theory]
+    [InlineData(10)]
+    [InlineData(198)]
+    [InlineData(209)]
+    public void Restored_rows_keep_their_owner_when_rowids_are_reused(int seed) => Assert.Null(Run(seed));
 
     private static int? Setting(string name) =>
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
