@@ -80,7 +80,7 @@ public sealed partial class SqliteStateMachine
         }
         finally
         {
-            if (Factory.Writer.FlushFailed)
+            if (Factory.Writer.FlushFailed && !_isDiscarded)
             {
                 Discard(ResultCode.InputOutputFlush, "fsync failed, so the contents on disk are unknown");
             }

@@ -109,7 +109,7 @@ public sealed class DataSafetyTests : IAsyncDisposable
             ).Out
         );
         Assert.Contains(
-            "holds for one request",
+            "lasts for one request",
             (await _nodes.ExpectAsync(7, ["command", "PRAGMA foreign_keys=OFF", .. peer])).Error,
             StringComparison.Ordinal
         );

@@ -53,7 +53,7 @@ public sealed class AccountTests
     [InlineData("read:t", "PRAGMA table_info(t)", "")]
     [InlineData("read:t", "PRAGMA table_info(s)", "read:s")]
     [InlineData("read:t", "PRAGMA read_uncommitted; PRAGMA foreign_keys=ON", "")]
-    [InlineData("read:t", "PRAGMA page_count", "takes")]
+    [InlineData("read:t", "PRAGMA page_count", "requires")]
     [InlineData("read:t", "SELECT name FROM pragma_table_info('s')", "read:s")]
     [InlineData("read:t", "SELECT value FROM json_each('[1]')", "")]
     [InlineData("read:f", "SELECT body FROM f WHERE f MATCH 'two'", "")]
@@ -69,7 +69,7 @@ public sealed class AccountTests
     [InlineData("read:v", "SELECT s.x FROM v JOIN s USING(x)", "read:s")]
     [InlineData("read:v", "SELECT count(*) FROM v JOIN s USING(x)", "read:s")]
     [InlineData("read:t,read:v", "SELECT x FROM (SELECT a AS x FROM t) JOIN v USING(x)", "")]
-    [InlineData("read:t", "SELECT rtreecheck('s')", "takes")]
+    [InlineData("read:t", "SELECT rtreecheck('s')", "requires")]
     // Only SQLite's built-in tables with these names need no permission.
     [InlineData("read:t", "SELECT x FROM pragma_wages", "read:pragma_wages")]
     [InlineData("read:t", "SELECT x FROM json_tree", "read:json_tree")]
@@ -140,7 +140,7 @@ public sealed class AccountTests
         SqlAnswer answer = await database.QueryAsync(new SqlQuery([new SqlStatement(sql)]) { User = "ada" });
 
         Assert.Equal(
-            (ResultCode.ReadOnly, Refusals.ReadOnly),
+            (ResultCode.ReadOnly, QueryErrors.ReadOnly),
             (answer.FirstFailure!.Code & 0xFF, answer.FirstFailure.Message)
         );
     }
@@ -212,7 +212,7 @@ public sealed class AccountTests
     [InlineData("write", "DROP TABLE t", "schema")]
     [InlineData("write", "ALTER TABLE t ADD COLUMN d", "schema")]
     [InlineData("write", "ANALYZE", "schema")]
-    [InlineData("write", "VACUUM", "schema")]
+    [InlineData("write", "VACUUM", "for all tables, which this command requires")]
     [InlineData("write:parent,read:parent", "PRAGMA foreign_keys = OFF; DELETE FROM parent", "schema")]
     public async Task A_write_requires_permissions(string permissions, string sql, string lacking)
     {
@@ -279,7 +279,7 @@ public sealed class AccountTests
         await ChangeAsync(database, new AccountChange.Remove(database.Machine.Accounts.Revision, "ada"));
         SqlAnswer late = (await database.ExecuteAsync(insert))[0];
 
-        Assert.Equal("error 23: there is no user ada any more", TestDatabase.Text(late));
+        Assert.Equal("error 23: user ada no longer exists", TestDatabase.Text(late));
     }
 
     [Fact]
@@ -316,7 +316,7 @@ public sealed class AccountTests
 
         SqlAnswer late = await ApplyAsync(database, new AccountChange.Put(seen, "ada", AccountRights.None, null));
 
-        Assert.Contains("changed by somebody else meanwhile", late.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("modified concurrently", late.Refusal!.Message, StringComparison.Ordinal);
         Assert.Equal("read:t", database.Machine.Accounts.Accounts["ada"].Rights.ToString());
     }
 
@@ -471,9 +471,9 @@ public sealed class AccountTests
             Assert.Null((await database.ExecuteAsync(made)).FirstFailure);
         }
 
-        Assert.Matches("Graft's|no such table: sqlite_dbpage|can't change", await database.RowsAsync(sql));
+        Assert.Matches("reserved for Graft|no such table: sqlite_dbpage|can't modify", await database.RowsAsync(sql));
         Assert.Matches(
-            "Graft's|isn't allowed|no such table: sqlite_dbpage",
+            "reserved for Graft|isn't allowed|no such table: sqlite_dbpage",
             TestDatabase.Text(await database.ExecuteAsync(sql))
         );
         Assert.Equal("ada", Assert.Single(database.Machine.Accounts.Accounts.Keys));
@@ -508,7 +508,7 @@ public sealed class AccountTests
         await using TestDatabase database = await OpenAsync("read:t");
 
         Assert.Contains(
-            "name the columns",
+            "select the other columns by name",
             TestDatabase.Text(await database.ExecuteAsync("INSERT INTO listed SELECT * FROM sqlite_master")),
             StringComparison.Ordinal
         );
@@ -544,7 +544,8 @@ public sealed class AccountTests
     [
         "CREATE TABLE copied(name TEXT PRIMARY KEY, value) WITHOUT ROWID; CREATE TABLE bell(x); CREATE TABLE gong(x)",
         "CREATE VIEW peek AS SELECT * FROM _graft_setting",
-        "CREATE VIEW silent AS SELECT 1 AS id, value FROM (SELECT 1 AS value WHERE 0) FULL JOIN _graft_setting USING(value)",
+        "CREATE VIEW silent AS SELECT 1 AS id, value FROM (SELECT 1 AS value WHERE 0) FULL JOIN "
+            + "_graft_setting USING(value)",
         "CREATE VIEW further AS SELECT 1 AS id, value FROM (SELECT 1 AS value WHERE 0) FULL JOIN silent USING(value)",
         "CREATE VIRTUAL TABLE leak USING fts5(value, content='further', content_rowid='id')",
         "CREATE VIRTUAL TABLE plain USING fts5(name, content='peek', content_rowid='name')",
@@ -575,7 +576,11 @@ public sealed class AccountTests
         else
         {
             Assert.Contains("ada lacks the permission", text, StringComparison.Ordinal);
-            Assert.EndsWith(lacking == "schema" ? "takes" : lacking, text, StringComparison.Ordinal);
+            Assert.EndsWith(
+                lacking == "schema" ? "which schema changes require" : lacking,
+                text,
+                StringComparison.Ordinal
+            );
         }
     }
 }

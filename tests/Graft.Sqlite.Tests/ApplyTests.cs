@@ -22,7 +22,8 @@ public sealed class ApplyTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         SqlAnswer answer = await database.ExecuteAsync(
-            "CREATE TABLE t(a, b); INSERT INTO t VALUES (?, random()); -- a comment\n INSERT INTO t VALUES (?, ?) RETURNING a, b;",
+            "CREATE TABLE t(a, b); INSERT INTO t VALUES (?, random()); "
+                + "-- a comment\n INSERT INTO t VALUES (?, ?) RETURNING a, b;",
             SqlValue.FromInteger(1),
             SqlValue.FromInteger(2),
             SqlValue.FromBlob(new byte[] { 0, 255 })
@@ -75,7 +76,8 @@ public sealed class ApplyTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
         await database.ExecuteAsync(
-            "BEGIN; INSERT INTO t VALUES (1); ROLLBACK; BEGIN IMMEDIATE; INSERT INTO t VALUES (2); COMMIT; INSERT INTO t VALUES (3)"
+            "BEGIN; INSERT INTO t VALUES (1); ROLLBACK; BEGIN IMMEDIATE; INSERT INTO t VALUES (2); COMMIT; "
+                + "INSERT INTO t VALUES (3)"
         );
         Assert.Equal("2\n3", await database.RowsAsync("SELECT a FROM t"));
         Assert.StartsWith(
@@ -84,7 +86,7 @@ public sealed class ApplyTests
             StringComparison.Ordinal
         );
         SqlAnswer open = await database.ExecuteAsync("BEGIN; INSERT INTO t VALUES (4)");
-        Assert.Contains("didn't end it", open.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("BEGIN without COMMIT", open.Refusal!.Message, StringComparison.Ordinal);
         Assert.Equal("2\n3", await database.RowsAsync("SELECT a FROM t"));
     }
 
@@ -95,13 +97,15 @@ public sealed class ApplyTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE TABLE t(a UNIQUE); CREATE TABLE r(a); CREATE TRIGGER tr BEFORE INSERT ON r BEGIN SELECT RAISE(ROLLBACK, 'no'); END"
+            "CREATE TABLE t(a UNIQUE); CREATE TABLE r(a); CREATE TRIGGER tr BEFORE INSERT ON r BEGIN SELECT "
+                + "RAISE(ROLLBACK, 'no'); END"
         );
         SqlAnswer[] answers = await database.ExecuteAsync(
             TestDatabase.Request("INSERT INTO t VALUES (1)"),
             TestDatabase.Request($"INSERT INTO t VALUES (2); {killer}; INSERT INTO t VALUES (random() * 0 + 3)"),
             TestDatabase.Request(
-                $"INSERT INTO t VALUES (4); BEGIN; INSERT INTO t VALUES (5); {killer}; INSERT INTO t VALUES (6); {killer}"
+                $"INSERT INTO t VALUES (4); BEGIN; INSERT INTO t VALUES (5); {killer}; "
+                    + $"INSERT INTO t VALUES (6); {killer}"
             )
         );
         Assert.Equal("changed 1 last 1", TestDatabase.Text(answers[0]));
@@ -219,7 +223,7 @@ public sealed class ApplyTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
         SqlAnswer answer = await database.ExecuteAsync("INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1)");
-        Assert.Contains("highest rowid", answer.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("maximum rowid", answer.Refusal!.Message, StringComparison.Ordinal);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM t"));
     }
 
@@ -231,19 +235,21 @@ public sealed class ApplyTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a)");
         SqlRequest request = TestDatabase.Request(
-            "INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1); INSERT INTO t VALUES (2); INSERT INTO nowhere VALUES (3)"
+            "INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1); INSERT INTO t VALUES (2); "
+                + "INSERT INTO nowhere VALUES (3)"
         ) with
         {
             AllOrNothing = true,
         };
         SqlAnswer answer = (await database.ExecuteAsync(request))[0];
-        Assert.Contains("highest rowid", answer.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("maximum rowid", answer.Refusal!.Message, StringComparison.Ordinal);
     }
 
     // Seed 71001: the nodes all rejected the request but reported different step counts.
     [Theory]
     [InlineData(
-        "INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1); INSERT INTO t VALUES (2); UPDATE t SET a=3 WHERE rowid % 2"
+        "INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1); INSERT INTO t VALUES (2); "
+            + "UPDATE t SET a=3 WHERE rowid % 2"
     )]
     [InlineData("INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1), (NULL, 2), (NULL, 3)")]
     public async Task The_step_count_does_not_depend_on_a_random_rowid(string sql)
@@ -325,7 +331,7 @@ public sealed class ApplyTests
         Assert.Null((await database.ExecuteAsync("VACUUM")).FirstFailure);
         Assert.Equal("0", await database.RowsAsync("PRAGMA freelist_count"));
         Assert.Contains(
-            "alone",
+            "must be the only statement",
             (await database.ExecuteAsync("SELECT 1; VACUUM")).FirstFailure!.Message,
             StringComparison.Ordinal
         );

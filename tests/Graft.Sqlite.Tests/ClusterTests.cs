@@ -81,7 +81,7 @@ public sealed class ClusterTests
                 );
 
                 Assert.Contains(
-                    "once all nodes run a release that knows it",
+                    "until all nodes run a release with this feature",
                     refused.Message,
                     StringComparison.Ordinal
                 );

@@ -59,7 +59,8 @@ public sealed class CollectingFunctionTests
             "SELECT json_pretty('[1,')",
             "SELECT json_pretty(NULL), json_pretty(5), json_pretty('[1,/*\"[*/2]', NULL)",
             "SELECT json_pretty(jsonb('[1,[2,{\"a\":null}]]'), char(9))",
-            "SELECT json_group_array(column1) FROM (VALUES (0.1), (1e15), (1e16), (123456789012345678), (-0.0), (2.5e-7),"
+            "SELECT json_group_array(column1) FROM (VALUES (0.1), (1e15), (1e16), (123456789012345678), "
+                + "(-0.0), (2.5e-7),"
                 + " (1.7976931348623157e308), (5e-324), (0.30000000000000004))",
         ];
 

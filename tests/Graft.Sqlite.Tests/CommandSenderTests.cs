@@ -23,6 +23,16 @@ public sealed class CommandSenderTests
     }
 
     [Fact]
+    public void A_part_from_a_restricted_user_is_not_described_as_an_account_change()
+    {
+        using var prefix = new SqlByteWriter();
+        SqlCommandCodec.WriteAs(prefix, "ada");
+        byte[] command = [.. prefix.Written, .. CommandParts.EncodeBegin(1)];
+
+        Assert.Equal("part of a multi-part request (as an account)", SqlWire.Describe(command));
+    }
+
+    [Fact]
     public async Task Malformed_and_nested_senders_are_rejected()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

@@ -14,15 +14,18 @@ public sealed class CostTests
             Many + "SELECT sum(instr(hex(zeroblob(1500)), hex(zeroblob(700 + i % 2)) || 'x')) FROM n",
             Many + "SELECT sum(length(replace(hex(zeroblob(2000)), hex(zeroblob(1000 + i % 2)) || 'x', ''))) FROM n",
             Many
-                + "SELECT sum(hex(zeroblob(2000)) LIKE '%' || replace(hex(zeroblob(500 + i % 2)), '0', '0%') || 'x') FROM n",
+                + "SELECT sum(hex(zeroblob(2000)) LIKE '%' || replace(hex(zeroblob(500 + i % 2)), '0', '0%') "
+                + "|| 'x') FROM n",
             Many
-                + "SELECT sum(hex(zeroblob(2000)) GLOB '*' || replace(hex(zeroblob(500 + i % 2)), '0', '0*') || 'x') FROM n",
+                + "SELECT sum(hex(zeroblob(2000)) GLOB '*' || replace(hex(zeroblob(500 + i % 2)), '0', '0*') "
+                + "|| 'x') FROM n",
             Many + "SELECT sum(length(trim(hex(zeroblob(2000)), hex(zeroblob(1000 + i % 2)) || 'x'))) FROM n",
             Many + "SELECT sum(length(zeroblob(4000 + i % 2) || zeroblob(90))) FROM n",
             Many + "SELECT sum(length(printf(replace(hex(zeroblob(600)), '0', '%f'), i))) FROM n",
             Many + "SELECT sum(length(format(replace(hex(zeroblob(600)), '0', '%f'), i))) FROM n",
             Many
-                + "SELECT sum(length(unhex(hex(zeroblob(2000 + i % 2)), replace(hex(zeroblob(1000)), '0', '-')))) FROM n",
+                + "SELECT sum(length(unhex(hex(zeroblob(2000 + i % 2)), replace(hex(zeroblob(1000)), '0', "
+                + "'-')))) FROM n",
             Many + "INSERT INTO t SELECT zeroblob(4000) FROM n",
             Many + "INSERT INTO t SELECT randomblob(3000000) FROM n",
             Many + "SELECT count(*) FROM (SELECT group_concat(i) OVER (ORDER BY i) FROM n)",
@@ -69,7 +72,9 @@ public sealed class CostTests
                 + string.Concat(Enumerable.Range(0, 32_000).Select(static i => $" WHEN {i} THEN {i}"))
                 + " END FROM t",
             "WITH " + List(32_000, static i => $"c{i} AS (SELECT 1)") + " SELECT 1",
-            $"CREATE TABLE w({List(1_900, static i => $"c{i}")}); {string.Join(" UNION ", Enumerable.Repeat("SELECT * FROM w", 400))} ORDER BY {List(1_900, static i => $"{i + 1}")}",
+            $"CREATE TABLE w({List(1_900, static i => $"c{i}")}); "
+                + $"{string.Join(" UNION ", Enumerable.Repeat("SELECT * FROM w", 400))} ORDER BY "
+                + $"{List(1_900, static i => $"{i + 1}")}",
             string.Concat(
                 Enumerable.Repeat(
                     "SELECT 1 FROM " + string.Join(", ", Enumerable.Range(0, 60).Select(static i => $"t a{i}")) + ";",
@@ -141,7 +146,9 @@ public sealed class CostTests
             "changed 2000 last 0",
             TestDatabase.Text(
                 await database.ExecuteAsync(
-                    $"UPDATE t SET a=CASE id {string.Concat(Enumerable.Range(1, 2_000).Select(static i => $"WHEN {i} THEN 'a{i}' "))} END WHERE id IN ({List(2_000, static i => $"{i + 1}")})"
+                    "UPDATE t SET a=CASE id "
+                        + string.Concat(Enumerable.Range(1, 2_000).Select(static i => $"WHEN {i} THEN 'a{i}' "))
+                        + $" END WHERE id IN ({List(2_000, static i => $"{i + 1}")})"
                 )
             )
         );
@@ -149,7 +156,8 @@ public sealed class CostTests
             string.Join('|', Enumerable.Repeat(7, 100)),
             TestDatabase.Text(
                 await database.ExecuteAsync(
-                    $"SELECT {List(100, static i => $"sum(id) OVER (PARTITION BY a, b ORDER BY id + {i})")} FROM t WHERE id=7"
+                    $"SELECT {List(100, static i => $"sum(id) OVER (PARTITION BY a, b ORDER BY id + {i})")} "
+                        + "FROM t WHERE id=7"
                 )
             )
         );
@@ -187,7 +195,7 @@ public sealed class CostTests
             SqlValue.FromText("$" + string.Concat(Enumerable.Repeat(".a", 480_000)))
         );
         Assert.StartsWith(
-            "a path in json_set has more than 65536 bytes",
+            "a JSON path in json_set must not exceed 65536 bytes",
             answer.FirstFailure?.Message,
             StringComparison.Ordinal
         );
@@ -200,11 +208,16 @@ public sealed class CostTests
     public async Task Metered_functions_return_the_same_results_as_sqlite()
     {
         const string Sql =
-            "SELECT replace('as it was', '', 'x') || trim('as it was', ''), json_set('{}', '$.a', json('[1]'), '$.b', '[1]'), json_array(json_patch('{\"a\":1}', '{\"b\":2}')), instr('abc', 'c'), instr(x'0102', x'02'), instr(NULL, 1), instr(1234, 3),"
-            + " typeof(replace(12, 1, 2)), trim('xxaxx', 'x'), 'abc' LIKE 'A_%', 'a%c' LIKE 'a!%c' ESCAPE '!', 'abc' GLOB 'a*', printf('%05d|%s', 42, x'41'), count(*), json_extract('[1,2,3]', '$[0]', '$[1]', '$[2]', '$[0]', '$[1]', '$[2]', '$[0]')";
+            "SELECT replace('as it was', '', 'x') || trim('as it was', ''), json_set('{}', '$.a', json('[1]'), "
+            + "'$.b', '[1]'), json_array(json_patch('{\"a\":1}', '{\"b\":2}')), instr('abc', 'c'), instr(x'0102', "
+            + "x'02'), instr(NULL, 1), instr(1234, 3),"
+            + " typeof(replace(12, 1, 2)), trim('xxaxx', 'x'), 'abc' LIKE 'A_%', 'a%c' LIKE 'a!%c' ESCAPE '!', "
+            + "'abc' GLOB 'a*', printf('%05d|%s', 42, x'41'), count(*), json_extract('[1,2,3]', '$[0]', '$[1]', "
+            + "'$[2]', '$[0]', '$[1]', '$[2]', '$[0]')";
         await using TestDatabase database = await TestDatabase.OpenAsync();
         string expected =
-            "'as it wasas it was'|'{\"a\":[1],\"b\":\"[1]\"}'|'[{\"a\":1,\"b\":2}]'|3|2|NULL|3|'text'|'a'|1|1|1|'00042|A'|1|'[1,2,3,1,2,3,1]'";
+            "'as it wasas it was'|'{\"a\":[1],\"b\":\"[1]\"}'|'[{\"a\":1,\"b\":2}]'"
+            + "|3|2|NULL|3|'text'|'a'|1|1|1|'00042|A'|1|'[1,2,3,1,2,3,1]'";
         Assert.Equal(expected, TestDatabase.Text(await database.ExecuteAsync(Sql)));
         Assert.Equal(expected, await database.RowsAsync(Sql));
         Assert.Equal(

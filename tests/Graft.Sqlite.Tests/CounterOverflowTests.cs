@@ -39,6 +39,10 @@ public sealed class CounterOverflowTests
 
         await database.ExecuteAsync($"UPDATE sqlite_sequence SET seq={long.MaxValue}");
 
-        Assert.Contains("with the ids of its rows", await transaction.CommitAsync(), StringComparison.Ordinal);
+        Assert.Contains(
+            "with the ids that this transaction generated",
+            await transaction.CommitAsync(),
+            StringComparison.Ordinal
+        );
     }
 }

@@ -5,25 +5,29 @@ namespace Graft.Sqlite.Tests;
 
 public sealed class DatabaseFileTests : IDisposable
 {
-    private const string Everything = """
-        CREATE TABLE child(id INTEGER PRIMARY KEY, of REFERENCES parent(id), twice AS (id * 2));
-        CREATE TABLE parent(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE);
-        CREATE TABLE "od""d"(a, b) ;
-        CREATE TABLE pairs(k TEXT PRIMARY KEY, v) WITHOUT ROWID;
-        CREATE VIRTUAL TABLE found USING fts5(title, content);
-        CREATE VIRTUAL TABLE places USING rtree(id, low, high);
-        INSERT INTO parent(name) VALUES ('it''s'), ('gone'), (char(10) || 'ü');
-        DELETE FROM parent WHERE name = 'gone';
-        INSERT INTO child(id, of) VALUES (7, 1);
-        INSERT INTO "od""d" VALUES (1.0, x'00ff'), (9e999, NULL), (1e300, 'a' || char(0) || 'b'), (9223372036854775807, '');
-        INSERT INTO pairs VALUES ('k', 0.1);
-        INSERT INTO found(rowid, title, content) VALUES (5, 'a title', 'some words');
-        INSERT INTO places VALUES (1, 2.5, 3.5);
-        CREATE INDEX by_of ON child(of);
-        CREATE VIEW names AS SELECT name FROM parent;
-        CREATE TRIGGER more AFTER INSERT ON parent BEGIN INSERT INTO pairs VALUES (new.name, 1); END;
-        PRAGMA user_version=12;
-        """;
+    private const string Everything =
+        """
+            CREATE TABLE child(id INTEGER PRIMARY KEY, of REFERENCES parent(id), twice AS (id * 2));
+            CREATE TABLE parent(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE);
+            CREATE TABLE "od""d"(a, b) ;
+            CREATE TABLE pairs(k TEXT PRIMARY KEY, v) WITHOUT ROWID;
+            CREATE VIRTUAL TABLE found USING fts5(title, content);
+            CREATE VIRTUAL TABLE places USING rtree(id, low, high);
+            INSERT INTO parent(name) VALUES ('it''s'), ('gone'), (char(10) || 'ü');
+            DELETE FROM parent WHERE name = 'gone';
+            INSERT INTO child(id, of) VALUES (7, 1);
+            INSERT INTO "od""d" VALUES (1.0, x'00ff'), (9e999, NULL), (1e300, 'a' || char(0) || 'b'),
+            """
+        + """
+             (9223372036854775807, '');
+            INSERT INTO pairs VALUES ('k', 0.1);
+            INSERT INTO found(rowid, title, content) VALUES (5, 'a title', 'some words');
+            INSERT INTO places VALUES (1, 2.5, 3.5);
+            CREATE INDEX by_of ON child(of);
+            CREATE VIEW names AS SELECT name FROM parent;
+            CREATE TRIGGER more AFTER INSERT ON parent BEGIN INSERT INTO pairs VALUES (new.name, 1); END;
+            PRAGMA user_version=12;
+            """;
 
     private readonly string _root = Directory.CreateTempSubdirectory("graft-file-").FullName;
 
@@ -82,12 +86,13 @@ public sealed class DatabaseFileTests : IDisposable
         one.Dump(output, ["CHILD"]);
 
         Assert.Equal(
-            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE child(id INTEGER PRIMARY KEY, of REFERENCES parent(id), twice AS (id * 2));\n"
+            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE child(id INTEGER PRIMARY KEY, of REFERENCES "
+                + "parent(id), twice AS (id * 2));\n"
                 + "INSERT INTO \"child\"(\"id\",\"of\") VALUES(7,1);\nCREATE INDEX by_of ON child(of);\nCOMMIT;\n",
             output.ToString()
         );
         Assert.Contains(
-            "there is no table 'none'",
+            "no such table: 'none'",
             Assert.Throws<ArgumentException>(() => one.Dump(output, ["none"])).Message,
             StringComparison.Ordinal
         );
@@ -103,7 +108,7 @@ public sealed class DatabaseFileTests : IDisposable
         using DatabaseFile one = DatabaseFile.Open(PathOf("one"));
 
         Assert.Contains(
-            "f is a full-text index that keeps no texts",
+            "f is a contentless full-text index",
             Assert.Single(one.Dump(TextWriter.Null, [])),
             StringComparison.Ordinal
         );
@@ -122,12 +127,14 @@ public sealed class DatabaseFileTests : IDisposable
         "3"
     )]
     [InlineData(
-        "CREATE VIRTUAL TABLE comments USING fts5(a); CREATE TABLE comments_parent(a); INSERT INTO comments_parent VALUES (1)",
+        "CREATE VIRTUAL TABLE comments USING fts5(a); CREATE TABLE comments_parent(a); "
+            + "INSERT INTO comments_parent VALUES (1)",
         "SELECT a FROM comments_parent",
         "1"
     )]
     [InlineData(
-        "CREATE TABLE d_content(a); INSERT INTO d_content VALUES ('x'); CREATE VIRTUAL TABLE d USING fts5(a, content=d_content)",
+        "CREATE TABLE d_content(a); INSERT INTO d_content VALUES ('x'); "
+            + "CREATE VIRTUAL TABLE d USING fts5(a, content=d_content)",
         "SELECT a FROM d_content",
         "x"
     )]
@@ -137,7 +144,8 @@ public sealed class DatabaseFileTests : IDisposable
         "7word"
     )]
     [InlineData(
-        "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('word'); CREATE VIRTUAL TABLE v USING fts5vocab(f, row)",
+        "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('word'); "
+            + "CREATE VIRTUAL TABLE v USING fts5vocab(f, row)",
         "SELECT term FROM v",
         "word"
     )]
@@ -147,12 +155,14 @@ public sealed class DatabaseFileTests : IDisposable
         "12"
     )]
     [InlineData(
-        "CREATE TABLE t(a); CREATE INDEX i ON t(a) -- quick\n; CREATE VIEW v AS SELECT name FROM pragma_index_list('t')",
+        "CREATE TABLE t(a); CREATE INDEX i ON t(a) -- quick\n; CREATE VIEW v AS SELECT name FROM "
+            + "pragma_index_list('t')",
         "SELECT name FROM v",
         "i"
     )]
     [InlineData(
-        "CREATE VIRTUAL TABLE t USING fts4(a); INSERT INTO t VALUES ('word'); CREATE VIRTUAL TABLE f USING fts5(a, content=t); INSERT INTO f(rowid, a) VALUES (1, 'word')",
+        "CREATE VIRTUAL TABLE t USING fts4(a); INSERT INTO t VALUES ('word'); "
+            + "CREATE VIRTUAL TABLE f USING fts5(a, content=t); INSERT INTO f(rowid, a) VALUES (1, 'word')",
         "SELECT rowid FROM f('word')",
         "1"
     )]
@@ -168,7 +178,8 @@ public sealed class DatabaseFileTests : IDisposable
     )]
     [InlineData("CREATE TABLE t(a); INSERT INTO t(rowid, a) VALUES (9, 1)", "SELECT rowid FROM t", "9")]
     [InlineData(
-        "CREATE TABLE t(a); INSERT INTO t VALUES ('word'); CREATE VIEW w AS SELECT rowid, a FROM t; CREATE VIRTUAL TABLE f USING fts5(a, content=w); INSERT INTO f(f) VALUES ('rebuild')",
+        "CREATE TABLE t(a); INSERT INTO t VALUES ('word'); CREATE VIEW w AS SELECT rowid, a FROM t; "
+            + "CREATE VIRTUAL TABLE f USING fts5(a, content=w); INSERT INTO f(f) VALUES ('rebuild')",
         "SELECT rowid FROM f('word')",
         "1"
     )]
@@ -205,7 +216,7 @@ public sealed class DatabaseFileTests : IDisposable
 
         Assert.Contains(Sql, Encoding.Latin1.GetString(text.WrittenSpan), StringComparison.Ordinal);
         using DatabaseFile one = DatabaseFile.Open(PathOf("one"));
-        Assert.Contains("aren't UTF-8", Assert.Single(one.Dump(TextWriter.Null, [])), StringComparison.Ordinal);
+        Assert.Contains("aren't valid UTF-8", Assert.Single(one.Dump(TextWriter.Null, [])), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -234,7 +245,8 @@ public sealed class DatabaseFileTests : IDisposable
     public void A_long_text_is_run_statement_by_statement()
     {
         var text = new StringBuilder(
-            "CREATE TABLE t(a); CREATE TABLE log(a);\nCREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO log VALUES(1); INSERT INTO log VALUES(2); END;\n"
+            "CREATE TABLE t(a); CREATE TABLE log(a);\nCREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO log "
+                + "VALUES(1); INSERT INTO log VALUES(2); END;\n"
         );
         for (int i = 0; i < 400; i++)
         {
@@ -251,7 +263,7 @@ public sealed class DatabaseFileTests : IDisposable
         );
         text.Append(";\nSELECT '\0'");
         Assert.StartsWith(
-            "there is a zero byte in line 804,",
+            "line 804 contains a NUL byte,",
             Assert.Throws<DatabaseFileException>(() => DatabaseFile.Make(PathOf("two"), text.ToString())).Message,
             StringComparison.Ordinal
         );
@@ -260,7 +272,7 @@ public sealed class DatabaseFileTests : IDisposable
     [Fact]
     public void A_truncated_script_is_rejected() =>
         Assert.Contains(
-            "cut short",
+            "begins a transaction but never commits",
             Assert
                 .Throws<DatabaseFileException>(() => DatabaseFile.Make(PathOf("one"), "BEGIN; CREATE TABLE t(a);"))
                 .Message,

@@ -118,7 +118,7 @@ public sealed class DecimalFunctionTests
 
         string? why = (await database.ExecuteAsync(request with { StepBudget = 200_000 }))[0].Refusal?.Message;
 
-        Assert.Contains("more than its 200000 steps", why, StringComparison.Ordinal);
+        Assert.Contains("its budget of 200000 steps", why, StringComparison.Ordinal);
         Assert.Null((await database.ExecuteAsync(request with { StepBudget = 400_000 }))[0].Refusal);
     }
 
@@ -148,14 +148,17 @@ public sealed class DecimalFunctionTests
     [InlineData("regexp('(', 'a')", "error 1: Invalid pattern '(' at offset 1. Not enough )'s.")]
     [InlineData(
         "regexp('^(a+)+$', 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab')",
-        "error 1: regexp took longer than 1 s for one text; use a simpler pattern"
+        "error 1: regexp timed out after 1 s on one value; use a simpler pattern"
     )]
     public async Task Queries_have_regular_expressions(string sql, string result)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
         Assert.Equal(result, await database.RowsAsync($"SELECT {sql}"));
-        Assert.Equal(Refusals.RegexpInWrite, (await database.ExecuteAsync($"SELECT {sql}")).FirstFailure?.Message);
+        Assert.Equal(
+            SqlErrors.Standard.RegexpInWrite,
+            (await database.ExecuteAsync($"SELECT {sql}")).FirstFailure?.Message
+        );
     }
 
     private static string Number(FormattableString text) => FormattableString.Invariant(text);

@@ -268,7 +268,7 @@ public sealed class DropTableTests
     }
 
     [Theory]
-    [InlineData(3, Refusals.ForeignKeysFixed)]
+    [InlineData(3, "foreign keys aren't enforced in this cluster, which was founded so")]
     [InlineData(4, null)]
     public async Task A_cluster_without_foreign_keys_accepts_the_pragma_and_ignores_it(int rules, string? error)
     {

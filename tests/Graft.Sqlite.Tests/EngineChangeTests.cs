@@ -54,13 +54,17 @@ public sealed class EngineChangeTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
         SqlAnswer unasked = await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, Unknown));
-        Assert.Contains("no node was started with SQLite 9.9.9", unasked.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "all nodes must be started with SQLite 9.9.9",
+            unasked.Refusal!.Message,
+            StringComparison.Ordinal
+        );
 
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(Node, WithoutForeignKeys.Fingerprint));
         SqlAnswer late = await database.AgreeAsync(
             SqlCommandCodec.EncodeRenewal(Unknown.Value, WithoutForeignKeys.Fingerprint)
         );
-        Assert.Contains("has agreed on", late.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("has already switched to", late.Refusal!.Message, StringComparison.Ordinal);
         Assert.Null((await database.ExecuteAsync("CREATE TABLE t(a)")).FirstFailure);
     }
 
@@ -100,7 +104,8 @@ public sealed class EngineChangeTests
             }
         );
         await database.ExecuteAsync(
-            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p); CREATE TABLE r(x); INSERT INTO r VALUES (random());"
+            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p); CREATE TABLE r(x); "
+                + "INSERT INTO r VALUES (random());"
                 + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)"
         );
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(Node, next));
@@ -153,7 +158,8 @@ public sealed class EngineChangeTests
         );
         string bundled = database.Machine.LibraryVersion;
         await database.ExecuteAsync(
-            "CREATE TABLE t(a, at DEFAULT CURRENT_TIMESTAMP); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t(a) VALUES (sqlite_version()); INSERT INTO f VALUES ('one')"
+            "CREATE TABLE t(a, at DEFAULT CURRENT_TIMESTAMP); CREATE VIRTUAL TABLE f USING fts5(x); "
+                + "INSERT INTO t(a) VALUES (sqlite_version()); INSERT INTO f VALUES ('one')"
         );
 
         // After an upgrade, the node keeps using its saved copy of the previous library.

@@ -104,7 +104,7 @@ public sealed class ExtremeSqlTests
             {
                 SqlCost cost = Measure(sql, rules, schema);
                 Assert.InRange(cost.Work, 0, SqlCost.Max);
-                _ = UnmeteredCallDetector.WhyNot(sql, rules, rules.ReadsAsSqlite);
+                _ = UnmeteredCallDetector.WhyNot(sql, rules, SqlErrors.For(rules), rules.ReadsAsSqlite);
                 _ = StatementShape.Of(Encoding.UTF8.GetString(sql, 0, Math.Min(sql.Length, 4096)));
                 _ = LocaleCalls.AreColumns(sql);
                 _ = InsertText.FindTables(sql);
@@ -242,7 +242,7 @@ public sealed class ExtremeSqlTests
         tokens.Read(windows);
         SqlParameter[] values = [new(null, SqlValue.Null)];
 
-        Assert.Equal(SqlCost.Max, QuadraticCosts.Work(windows, tokens, 0, words: long.MaxValue / 100));
+        Assert.Equal(SqlCost.Max, QuadraticCosts.Work(windows, tokens, 0, words: long.MaxValue / 100, isBounded: true));
         Assert.Equal(2, new SqlStatement("SELECT ?2147483647, ?; SELECT 1", values).Split().Count);
     }
 
@@ -254,6 +254,25 @@ public sealed class ExtremeSqlTests
         );
 
         Assert.Equal(SqlCost.Max, Measure(sql, SqlRules.Fourth).Work);
+    }
+
+    [Theory]
+    [InlineData("jsonb_group_array")]
+    [InlineData("ef_sum")]
+    [InlineData("ef_avg")]
+    [InlineData("ef_min")]
+    [InlineData("ef_max")]
+    public void Newer_aggregates_cost_as_much_as_sum_from_rule_set_4(string aggregate)
+    {
+        static long Work(string name, SqlRules rules) =>
+            Measure(Encoding.UTF8.GetBytes($"SELECT {Nest($"{name}(a+№),", 1_000)}1"), rules).Work;
+
+        // The length of a name also has a cost.
+        static long Surcharge(string name, SqlRules rules) => Work(name, rules) - Work(new('z', name.Length), rules);
+
+        Assert.True(Surcharge("sum", SqlRules.Fourth) > 0);
+        Assert.Equal(Surcharge("sum", SqlRules.Fourth), Surcharge(aggregate, SqlRules.Fourth));
+        Assert.Equal(0, Surcharge(aggregate, SqlRules.Third));
     }
 
     [Fact]
@@ -269,7 +288,7 @@ public sealed class ExtremeSqlTests
 
     [Theory]
     [InlineData(3, null)]
-    [InlineData(4, Refusals.DeepColumns)]
+    [InlineData(4, SqlErrors.GeneratedColumnsTooDeep)]
     public async Task A_long_chain_of_generated_columns_is_rejected_from_rule_set_4(int set, string? refusal)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>

@@ -16,7 +16,8 @@ public sealed class FaultTests
     private static readonly string[][] Batches =
     [
         [
-            "CREATE TABLE t(a, b); CREATE INDEX ta ON t(a); CREATE VIRTUAL TABLE f USING fts5(x); CREATE TABLE u(x UNIQUE)",
+            "CREATE TABLE t(a, b); CREATE INDEX ta ON t(a); CREATE VIRTUAL TABLE f USING fts5(x); "
+                + "CREATE TABLE u(x UNIQUE)",
             $"{Many} INSERT INTO t SELECT random(), hex(randomblob(40)) FROM n",
         ],
         [
@@ -189,7 +190,8 @@ public sealed class FaultTests
                     "400",
                     TestDatabase.Text(
                         await database.ExecuteAsync(
-                            "SELECT count(*) FROM f WHERE f MATCH '0* OR 1* OR 2* OR 3* OR 4* OR 5* OR 6* OR 7* OR 8* OR 9* OR A* OR B* OR C* OR D* OR E* OR F*'"
+                            "SELECT count(*) FROM f WHERE f MATCH '0* OR 1* OR 2* OR 3* OR 4* OR 5* OR 6* OR 7* OR "
+                                + "8* OR 9* OR A* OR B* OR C* OR D* OR E* OR F*'"
                         )
                     )
                 );

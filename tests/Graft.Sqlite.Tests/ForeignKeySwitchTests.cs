@@ -25,10 +25,14 @@ public sealed class ForeignKeySwitchTests
         [
             // The form that SQLite documents (https://sqlite.org/lang_altertable.html#otheralter) and that Alembic and
             // Rails use.
-            $"PRAGMA foreign_keys=OFF; BEGIN TRANSACTION; {Rebuild} PRAGMA foreign_key_check; COMMIT; PRAGMA foreign_keys=ON;",
-            $"PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = OFF; {Rebuild} PRAGMA foreign_keys = ON; PRAGMA defer_foreign_keys = 0",
+            $"PRAGMA foreign_keys=OFF; BEGIN TRANSACTION; {Rebuild} PRAGMA foreign_key_check; COMMIT; "
+                + "PRAGMA foreign_keys=ON;",
+            $"PRAGMA defer_foreign_keys = ON; PRAGMA foreign_keys = OFF; {Rebuild} PRAGMA foreign_keys = ON; "
+                + "PRAGMA defer_foreign_keys = 0",
             // The form that EF Core uses.
-            $"BEGIN TRANSACTION; CREATE INDEX of_author ON book(author); COMMIT; PRAGMA foreign_keys = 0; BEGIN TRANSACTION; {Rebuild} COMMIT; PRAGMA foreign_keys = 1; BEGIN TRANSACTION; CREATE INDEX names ON author(name); COMMIT;",
+            "BEGIN TRANSACTION; CREATE INDEX of_author ON book(author); COMMIT; PRAGMA foreign_keys = 0; BEGIN "
+                + $"TRANSACTION; {Rebuild} COMMIT; PRAGMA foreign_keys = 1; BEGIN TRANSACTION; "
+                + "CREATE INDEX names ON author(name); COMMIT;",
             $"pragma foreign_keys=no; {Rebuild}",
         ];
 
@@ -90,17 +94,19 @@ public sealed class ForeignKeySwitchTests
 
         // A table may be created after rows that reference it.
         await database.ExecuteAsync(
-            "CREATE TABLE author(id INTEGER PRIMARY KEY, name TEXT); CREATE TABLE book(id INTEGER PRIMARY KEY, author INTEGER); INSERT INTO book VALUES (1, 7)"
+            "CREATE TABLE author(id INTEGER PRIMARY KEY, name TEXT); CREATE TABLE book(id INTEGER PRIMARY KEY, "
+                + "author INTEGER); INSERT INTO book VALUES (1, 7)"
         );
         await database.ExecuteAsync("ALTER TABLE book ADD COLUMN other INTEGER REFERENCES author(id)");
         Assert.Null(
             (await database.ExecuteAsync("CREATE TABLE old(x INTEGER REFERENCES gone(y)); DROP TABLE old")).FirstFailure
         );
         await database.ExecuteAsync(
-            "CREATE TABLE gone(y PRIMARY KEY); INSERT INTO gone VALUES (5); CREATE TABLE old(x REFERENCES gone(y)); INSERT INTO old VALUES (5)"
+            "CREATE TABLE gone(y PRIMARY KEY); INSERT INTO gone VALUES (5); CREATE TABLE old(x REFERENCES gone(y)); "
+                + "INSERT INTO old VALUES (5)"
         );
         Assert.Contains(
-            "1 more row",
+            "(new violations: 1)",
             (await database.ExecuteAsync("PRAGMA foreign_keys=OFF; DELETE FROM gone")).FirstFailure?.Message,
             StringComparison.Ordinal
         );
@@ -110,8 +116,8 @@ public sealed class ForeignKeySwitchTests
     }
 
     [Theory]
-    [InlineData("PRAGMA foreign_keys=OFF", "holds for one request")]
-    [InlineData("PRAGMA foreign_keys=maybe; SELECT 1", "takes ON or OFF")]
+    [InlineData("PRAGMA foreign_keys=OFF", "lasts for one request")]
+    [InlineData("PRAGMA foreign_keys=maybe; SELECT 1", "must be set to ON or OFF")]
     public async Task A_standalone_or_invalid_pragma_is_rejected(string sql, string expected)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

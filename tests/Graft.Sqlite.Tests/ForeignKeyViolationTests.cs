@@ -43,7 +43,7 @@ public sealed class ForeignKeyViolationTests
 
         SqlAnswer answer = await database.ExecuteAsync($"PRAGMA foreign_keys=OFF; {sql}; PRAGMA foreign_keys=ON");
 
-        Assert.Contains("that aren't there", answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains("would reference missing rows", answer.FirstFailure?.Message, StringComparison.Ordinal);
         Assert.Equal(before, await database.DigestAsync());
     }
 

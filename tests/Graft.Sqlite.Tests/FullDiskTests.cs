@@ -86,7 +86,7 @@ public sealed class FullDiskTests
         QueryFailedException failed = await Assert.ThrowsAsync<QueryFailedException>(async () =>
             await database.Machine.BackupAsync(Stream.Null, cancellation: TestContext.Current.CancellationToken)
         );
-        Assert.Contains("no room for another copy", failed.Message, StringComparison.Ordinal);
+        Assert.Contains("not have enough free space for the temporary copy", failed.Message, StringComparison.Ordinal);
     }
 
     private static bool Takes(TestDatabase database, string sql) =>

@@ -161,10 +161,10 @@ public sealed class GeneratedDumpTests : IDisposable
                 0 or 1 =>
                     $"CREATE TABLE {quoted}({Draw(random, Columns)}){(random.Chance(200) ? " WITHOUT ROWID" : "")}",
                 2 or 3 => $"CREATE VIRTUAL TABLE {quoted} USING {Draw(random, Modules)}",
-                4 =>
-                    $"CREATE INDEX {TableShape.Quoted($"i{i}")} ON {quoted}(a){(random.Chance(500) ? " -- quick\n" : " /* quick")}",
-                5 =>
-                    $"CREATE VIEW {TableShape.Quoted($"{name} seen")} AS SELECT a FROM log{(random.Chance(500) ? " -- all; of it" : "/* it's")}",
+                4 => $"CREATE INDEX {TableShape.Quoted($"i{i}")} ON "
+                    + $"{quoted}(a){(random.Chance(500) ? " -- quick\n" : " /* quick")}",
+                5 => $"CREATE VIEW {TableShape.Quoted($"{name} seen")} AS SELECT a FROM "
+                    + $"log{(random.Chance(500) ? " -- all; of it" : "/* it's")}",
                 6 => $"CREATE TRIGGER t{i} AFTER INSERT ON {quoted} BEGIN INSERT INTO log VALUES ('{i};'); END",
                 7 when random.Chance(300) => $"ALTER TABLE {quoted} RENAME TO {TableShape.Quoted(Draw(random, Names))}",
                 7 when random.Chance(300) => $"DROP TABLE {quoted}",
@@ -210,7 +210,8 @@ public sealed class GeneratedDumpTests : IDisposable
     // The entries of such an index cannot be dumped as SQL.
     private static bool IsContentless(SqliteConnection connection, string name) =>
         connection.Scalar(
-            $"SELECT 1 FROM sqlite_master WHERE name='{name.Replace("'", "''", StringComparison.Ordinal)}' AND sql LIKE '%USING fts%content%=%'"
+            $"SELECT 1 FROM sqlite_master WHERE name='{name.Replace("'", "''", StringComparison.Ordinal)}' AND sql "
+                + "LIKE '%USING fts%content%=%'"
         )
             is not null;
 
@@ -283,7 +284,8 @@ public sealed class GeneratedDumpTests : IDisposable
                     isOwn
                         ? Rows(
                             connection,
-                            $"SELECT type, name, rtrim(sql, char(10) || ' */') FROM sqlite_master WHERE tbl_name='{table.Replace("'", "''", StringComparison.Ordinal)}'"
+                            "SELECT type, name, rtrim(sql, char(10) || ' */') FROM sqlite_master WHERE "
+                                + $"tbl_name='{table.Replace("'", "''", StringComparison.Ordinal)}'"
                         )
                         : []
                 );

@@ -82,7 +82,9 @@ public sealed class GeneratedRightsTests
                 {
                     seen.Differences.TryAdd(
                         form,
-                        $"Seed {seed}, {(i == 0 ? "written" : "asked")} with {world.Rights}:\n{sql}\ngave\n{Describe(actual[i], rules)}\nand without the hidden rows\n{Describe(expected[i], rules)}"
+                        $"Seed {seed}, {(i == 0 ? "written" : "asked")} with {world.Rights}:\n{sql}\ngave\n"
+                            + $"{Describe(actual[i], rules)}\nand without the hidden rows\n"
+                            + $"{Describe(expected[i], rules)}"
                     );
                     if (!form.StartsWith("SELECT", StringComparison.Ordinal))
                     {

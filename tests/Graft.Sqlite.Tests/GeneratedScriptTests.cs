@@ -67,7 +67,9 @@ public sealed class GeneratedScriptTests
 
         SqlRequest[] least = await LeastAsync(script, seed);
         Assert.Fail(
-            $"Seed {seed}, what is left of its {script.Length} requests:\n{string.Join('\n', least.Select(Agreement.Describe))}\n\n{await FailureAsync(least, seed) ?? failure}"
+            $"Seed {seed}, what is left of its {script.Length} requests:\n"
+                + $"{string.Join('\n', least.Select(Agreement.Describe))}\n\n"
+                + $"{await FailureAsync(least, seed) ?? failure}"
         );
     }
 

@@ -21,6 +21,9 @@ public sealed unsafe class HeapLimitTests
             library.HardHeapLimit(before);
         }
 
-        int Classify() => ErrorClass.ResultOf(ResultCode.NoMemory, "out of memory", fileFailed: false, library).Code;
+        int Classify() =>
+            ErrorClass
+                .ResultOf(ResultCode.NoMemory, "out of memory", fileFailed: false, library, SqlErrors.Standard)
+                .Code;
     }
 }

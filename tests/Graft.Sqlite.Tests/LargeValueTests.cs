@@ -20,7 +20,8 @@ public sealed class LargeValueTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE TABLE photo(id INTEGER PRIMARY KEY, name TEXT, taken TEXT DEFAULT CURRENT_TIMESTAMP, data BLOB); CREATE INDEX names ON photo(name)"
+            "CREATE TABLE photo(id INTEGER PRIMARY KEY, name TEXT, taken TEXT DEFAULT CURRENT_TIMESTAMP, data "
+                + "BLOB); CREATE INDEX names ON photo(name)"
         );
 
         SqlAnswer answer = await SendAsync(
@@ -204,7 +205,7 @@ public sealed class LargeValueTests
 
         Assert.Equal("1|1048576\n2|2097152\n3|3145728", await database.RowsAsync("SELECT a, length(b) FROM t"));
         Assert.Contains(
-            "aren't there any more",
+            "were discarded",
             (await ApplyAsync(database, CommandParts.EncodeEnd(places[0]))).Refusal?.Message,
             StringComparison.Ordinal
         );
@@ -229,7 +230,7 @@ public sealed class LargeValueTests
             ).Refusal
         );
         Assert.Contains(
-            "another length",
+            "doesn't match the declared size",
             (await ApplyAsync(database, CommandParts.EncodePart(place, 0, command.AsSpan(0, 7)))).Refusal?.Message,
             StringComparison.Ordinal
         );
@@ -265,12 +266,12 @@ public sealed class LargeValueTests
         );
 
         SqlAnswer answer = await SendAsync(database, command, user: "nobody");
-        Assert.Contains("no user nobody", answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains("user nobody no longer exists", answer.FirstFailure?.Message, StringComparison.Ordinal);
 
         await ApplyAsync(database, CommandParts.EncodeBegin(command.Length));
         byte[] end = SqlWire.CommandAs("nobody", CommandParts.EncodeEnd(new LogIndex(database.Index)));
         Assert.Contains(
-            "aren't there",
+            "were discarded",
             (await ApplyAsync(database, end, "nobody")).Refusal?.Message,
             StringComparison.Ordinal
         );
@@ -344,7 +345,8 @@ public sealed class LargeValueTests
             vfs: null
         );
         return connection.Scalar(
-            "SELECT (SELECT count(*) FROM _graft_load) + (SELECT count(*) FROM _graft_setting WHERE name LIKE 'parts %')"
+            "SELECT (SELECT count(*) FROM _graft_load) + (SELECT count(*) FROM _graft_setting WHERE name "
+                + "LIKE 'parts %')"
         );
     }
 }

@@ -8,14 +8,16 @@ public sealed class LoadedDatabaseTests
 {
     /// <summary>Selects the rowids, a row referenced by rowid, and a full-text match.</summary>
     internal const string Rows =
-        "SELECT group_concat(rowid || text), (SELECT text FROM notes, pins WHERE notes.rowid=note), (SELECT text FROM notes WHERE rowid IN (SELECT rowid FROM found WHERE found MATCH 'tea')) FROM notes";
+        "SELECT group_concat(rowid || text), (SELECT text FROM notes, pins WHERE notes.rowid=note), (SELECT text "
+        + "FROM notes WHERE rowid IN (SELECT rowid FROM found WHERE found MATCH 'tea')) FROM notes";
 
     /// <summary>The expected result of <see cref="Rows"/> on the database that <see cref="Make"/> creates.</summary>
     internal const string Kept = "'3bread,7tea,40milk'|'milk'|'tea'";
 
     // Without an INTEGER PRIMARY KEY or an index, SQLite may renumber these rows.
     private const string Notes =
-        "CREATE TABLE notes(text); INSERT INTO notes(rowid, text) VALUES (3, 'bread'), (7, 'tea'), (40, 'milk'); CREATE TABLE pins(note); INSERT INTO pins VALUES (40);"
+        "CREATE TABLE notes(text); INSERT INTO notes(rowid, text) VALUES (3, 'bread'), (7, 'tea'), (40, 'milk'); "
+        + "CREATE TABLE pins(note); INSERT INTO pins VALUES (40);"
         + "CREATE VIRTUAL TABLE found USING fts5(text, content='notes'); INSERT INTO found(found) VALUES ('rebuild')";
 
     [Theory]
@@ -45,7 +47,8 @@ public sealed class LoadedDatabaseTests
     public async Task StatisticsThatNotEverySqliteHasAreLeftOutAsync(string pages)
     {
         const string Analyzed =
-            "CREATE TABLE t(a); PRAGMA writable_schema=ON; CREATE TABLE sqlite_stat4(tbl, idx, neq, nlt, ndlt, sample); INSERT INTO sqlite_stat4 VALUES ('t', 'i', '1', '0', '0', x'00')";
+            "CREATE TABLE t(a); PRAGMA writable_schema=ON; CREATE TABLE sqlite_stat4(tbl, idx, neq, nlt, ndlt, "
+            + "sample); INSERT INTO sqlite_stat4 VALUES ('t', 'i', '1', '0', '0', x'00')";
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
             options with
@@ -127,7 +130,7 @@ public sealed class LoadedDatabaseTests
         );
 
         Assert.Null(converted);
-        Assert.StartsWith("the database is damaged", refusal, StringComparison.Ordinal);
+        Assert.StartsWith("the database is corrupt", refusal, StringComparison.Ordinal);
         Assert.Single(Directory.GetFiles(database.Directory, "*.db"));
     }
 

@@ -93,7 +93,7 @@ public sealed class LoadedIndexTests
         );
         await using TestDatabase newest = await TestDatabase.OpenAsync();
         string refusal = (await SnapshotTests.LoadAsync(newest, file)).Refusal!.Message;
-        Assert.Contains("the index i doesn't fit its table", refusal, StringComparison.Ordinal);
+        Assert.Contains("the index i is inconsistent with its table", refusal, StringComparison.Ordinal);
         Assert.Contains("drop the index", refusal, StringComparison.Ordinal);
 
         await using TestDatabase database = await LoadOldAsync(file);
@@ -178,9 +178,18 @@ public sealed class LoadedIndexTests
     }
 
     [Theory]
-    [InlineData("CREATE INDEX i ON t(a COLLATE german)", "the index i needs what Graft doesn't have: no such")]
-    [InlineData("CREATE INDEX i ON t(fold(a))", "the index i needs what Graft doesn't have")]
-    [InlineData("CREATE INDEX i ON t(a) WHERE fold(a)>1", "the index i needs what Graft doesn't have")]
+    [InlineData(
+        "CREATE INDEX i ON t(a COLLATE german)",
+        "the index i requires a collation or function that Graft doesn't provide: no such"
+    )]
+    [InlineData(
+        "CREATE INDEX i ON t(fold(a))",
+        "the index i requires a collation or function that Graft doesn't provide"
+    )]
+    [InlineData(
+        "CREATE INDEX i ON t(a) WHERE fold(a)>1",
+        "the index i requires a collation or function that Graft doesn't provide"
+    )]
     public async Task A_missing_collation_or_function_is_reported(string said, string why)
     {
         byte[] file = Make("CREATE INDEX i ON t(a)", said);

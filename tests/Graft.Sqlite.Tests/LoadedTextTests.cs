@@ -8,24 +8,29 @@ public sealed class LoadedTextTests
 {
     // Covers per-entry behavior and effects that only appear mid-entry: randomness, time, connection state, triggers,
     // and rows larger than their statement.
-    private const string Story = """
-        PRAGMA defer_foreign_keys=ON;
-        -- a comment; with a semicolon
-        BEGIN TRANSACTION;
-        CREATE TABLE t(id INTEGER PRIMARY KEY, a, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);
-        CREATE TABLE log(id, what, total, changed);
-        CREATE TRIGGER noted AFTER INSERT ON t BEGIN
-          INSERT INTO log VALUES (new.id, CASE WHEN new.id % 2 THEN 'odd; or so' ELSE 'even' END, total_changes(), changes());
-          UPDATE log SET what=what || '!' WHERE id=new.id AND new.id % 7=0;
-        END;
-        INSERT INTO t(a) VALUES ('it''s; one'), ("two");
-        COMMIT; ;;
-        INSERT INTO t(a) SELECT a || length(a) FROM t;
-        /* another; comment */ INSERT INTO log VALUES (0, 'then', total_changes(), changes());
-        """;
+    private const string Story =
+        """
+            PRAGMA defer_foreign_keys=ON;
+            -- a comment; with a semicolon
+            BEGIN TRANSACTION;
+            CREATE TABLE t(id INTEGER PRIMARY KEY, a, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);
+            CREATE TABLE log(id, what, total, changed);
+            CREATE TRIGGER noted AFTER INSERT ON t BEGIN
+              INSERT INTO log VALUES (new.id, CASE WHEN new.id % 2 THEN 'odd; or so' ELSE 'even' END,
+            """
+        + """
+             total_changes(), changes());
+              UPDATE log SET what=what || '!' WHERE id=new.id AND new.id % 7=0;
+            END;
+            INSERT INTO t(a) VALUES ('it''s; one'), ("two");
+            COMMIT; ;;
+            INSERT INTO t(a) SELECT a || length(a) FROM t;
+            /* another; comment */ INSERT INTO log VALUES (0, 'then', total_changes(), changes());
+            """;
 
     private const string Longer =
-        "UPDATE t SET a=hex(zeroblob(3000)) WHERE id=1; INSERT INTO log VALUES (0, 'later', total_changes(), changes());";
+        "UPDATE t SET a=hex(zeroblob(3000)) WHERE id=1; INSERT INTO log VALUES (0, 'later', "
+        + "total_changes(), changes());";
 
     private const string RollsBack =
         "CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1); INSERT OR ROLLBACK INTO u VALUES (1); SELECT 1;";
@@ -101,7 +106,8 @@ public sealed class LoadedTextTests
         string Rows(int value) =>
             string.Concat(Enumerable.Repeat($"INSERT INTO t VALUES ({value}, '{new string('x', 300_000)}');", 4));
         string text =
-            $"CREATE TABLE t(a, b); BEGIN; {Rows(1)} ROLLBACK; BEGIN; {Rows(2)} COMMIT; BEGIN; {Rows(3)} ROLLBACK; {Rows(4)}";
+            $"CREATE TABLE t(a, b); BEGIN; {Rows(1)} ROLLBACK; BEGIN; {Rows(2)} COMMIT; BEGIN; "
+            + $"{Rows(3)} ROLLBACK; {Rows(4)}";
 
         SqlAnswer ran = await RunAsync(database, Encoding.UTF8.GetBytes(text), Upload.PieceBytes);
 
@@ -138,7 +144,10 @@ public sealed class LoadedTextTests
             TestDatabase.Text(
                 await RunAsync(
                     database,
-                    "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000) SELECT count(*) FROM n;"u8.ToArray(),
+                    (
+                        "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT "u8
+                        + "10000) SELECT count(*) FROM n;"u8
+                    ).ToArray(),
                     10,
                     stepBudget: 1
                 )

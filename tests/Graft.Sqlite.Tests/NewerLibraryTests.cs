@@ -28,10 +28,9 @@ public sealed class NewerLibraryTests
         await using TestDatabase database = await OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(x)");
 
-        Assert.EndsWith(
-            Refusals.Digits,
-            (await database.ExecuteAsync($"INSERT INTO t VALUES ({expression})")).FirstFailure!.Message,
-            StringComparison.Ordinal
+        Assert.Equal(
+            SqlErrors.Standard.InexactFunction(expression.Split('(')[0]),
+            (await database.ExecuteAsync($"INSERT INTO t VALUES ({expression})")).FirstFailure!.Message
         );
         Assert.Equal("1", await database.RowsAsync($"SELECT {expression} > 0"));
     }
@@ -42,7 +41,8 @@ public sealed class NewerLibraryTests
         await using TestDatabase database = await OpenAsync();
 
         SqlAnswer answer = await database.ExecuteAsync(
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 100000000) SELECT sum(length(format(replace(hex(zeroblob(600)), '0', '%f'), i))) FROM n"
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 100000000) SELECT "
+                + "sum(length(format(replace(hex(zeroblob(600)), '0', '%f'), i))) FROM n"
         );
 
         Assert.StartsWith("the request is too expensive: ", answer.Refusal?.Message, StringComparison.Ordinal);

@@ -77,7 +77,8 @@ public sealed class PowerLossTests
         var log = new List<SqlRequest>
         {
             TestDatabase.Request(
-                "CREATE TABLE t(a INTEGER PRIMARY KEY, b); CREATE INDEX tb ON t(b); CREATE VIRTUAL TABLE f USING fts5(x)"
+                "CREATE TABLE t(a INTEGER PRIMARY KEY, b); CREATE INDEX tb ON t(b); "
+                    + "CREATE VIRTUAL TABLE f USING fts5(x)"
             ),
         };
         await database.ExecuteAsync(log[0]);

@@ -26,7 +26,7 @@ public sealed class ReaderTests
         SqlAnswer answer = await database.QueryAsync(
             new SqlQuery([TestDatabase.Statement(Endless)]) { TimeMax = TimeSpan.FromSeconds(2) }
         );
-        Assert.Equal("the query ran for longer than 2 s; narrow it, or allow more", answer.Refusal!.Message);
+        Assert.Equal("the query timed out after 2 s; narrow the query, or raise the timeout", answer.Refusal!.Message);
         Assert.Equal("1", await database.RowsAsync("SELECT 1"));
     }
 
@@ -36,15 +36,24 @@ public sealed class ReaderTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         string endless = Endless.Replace("count(*)", "i", StringComparison.Ordinal);
         SqlAnswer rows = await database.QueryAsync(new SqlQuery([TestDatabase.Statement(endless)]) { RowsMax = 10 });
-        Assert.Equal("the query has more than 10 rows; ask for fewer, or allow more", rows.Refusal!.Message);
+        Assert.Equal(
+            "the query has more than 10 rows; add a LIMIT clause, or raise the row limit",
+            rows.Refusal!.Message
+        );
         SqlAnswer bytes = await database.QueryAsync(
             new SqlQuery([TestDatabase.Statement(endless)]) { AnswerBytesMax = 1000 }
         );
-        Assert.Equal("the answer would be longer than 1000 bytes; ask for less, or allow more", bytes.Refusal!.Message);
+        Assert.Equal(
+            "the result would exceed 1000 bytes; select less data, or raise the result size limit",
+            bytes.Refusal!.Message
+        );
         SqlAnswer error = await database.QueryAsync(
             new SqlQuery([TestDatabase.Statement($"SELECT {new string('a', 300)}")]) { AnswerBytesMax = 256 }
         );
-        Assert.Equal("the answer would be longer than 256 bytes; ask for less, or allow more", error.Refusal!.Message);
+        Assert.Equal(
+            "the result would exceed 256 bytes; select less data, or raise the result size limit",
+            error.Refusal!.Message
+        );
         SqlAnswer fits = await database.QueryAsync(
             new SqlQuery([TestDatabase.Statement("SELECT 1 UNION ALL SELECT 2"), TestDatabase.Statement("SELECT 3")])
             {
@@ -186,7 +195,7 @@ public sealed class ReaderTests
         Task<SqlAnswer> busy = StartAsync(database, Endless, Cancellation);
         Task<SqlAnswer> waiting = StartAsync(database, "SELECT 1", Cancellation);
         await database.DisposeAsync();
-        Assert.Equal(Refusals.InTheWay, (await busy).Refusal!.Message);
+        Assert.Equal(QueryErrors.BlockedCheckpoint, (await busy).Refusal!.Message);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
     }
 
@@ -199,7 +208,7 @@ public sealed class ReaderTests
         Task<SqlAnswer> busy = StartAsync(database, Endless + ", t", Cancellation, TimeSpan.FromMinutes(10));
         await WriteUntilAsync(database, () => busy.IsCompleted);
 
-        Assert.Equal(Refusals.InTheWay, (await busy).Refusal!.Message);
+        Assert.Equal(QueryErrors.BlockedCheckpoint, (await busy).Refusal!.Message);
         for (int i = 0; i < 20; i++)
         {
             await database.ExecuteAsync("UPDATE t SET a=randomblob(9000) WHERE rowid=2");
@@ -261,7 +270,10 @@ public sealed class ReaderTests
             new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond }
         );
         await database.ExecuteAsync(
-            $"CREATE TABLE u AS {Endless.Replace("FROM n)", "FROM n WHERE i < 5000)", StringComparison.Ordinal).Replace("count(*)", "i", StringComparison.Ordinal)}"
+            "CREATE TABLE u AS "
+                + Endless
+                    .Replace("FROM n)", "FROM n WHERE i < 5000)", StringComparison.Ordinal)
+                    .Replace("count(*)", "i", StringComparison.Ordinal)
         );
         using IStateDigest digest = (await database.Machine.BeginDigestAsync())!;
         Task<SqlAnswer> busy = StartAsync(database, Endless + ", t", Cancellation, TimeSpan.FromMinutes(10));
@@ -272,10 +284,10 @@ public sealed class ReaderTests
         SqliteException givenUp = await Assert.ThrowsAsync<SqliteException>(async () =>
             await digest.ComputeAsync(Cancellation)
         );
-        Assert.Contains("held back the WAL", givenUp.Message, StringComparison.Ordinal);
+        Assert.Contains("blocked WAL checkpoint", givenUp.Message, StringComparison.Ordinal);
         digest.Dispose();
         await WriteUntilAsync(database, () => busy.IsCompleted);
-        Assert.Equal(Refusals.InTheWay, (await busy).Refusal!.Message);
+        Assert.Equal(QueryErrors.BlockedCheckpoint, (await busy).Refusal!.Message);
     }
 
     [Fact]
@@ -289,7 +301,7 @@ public sealed class ReaderTests
         Task<SqlAnswer> busy = StartAsync(database, Endless + ", t", Cancellation, TimeSpan.FromMinutes(10));
         await WriteUntilAsync(database, () => busy.IsCompleted);
 
-        Assert.Equal(Refusals.InTheWay, (await busy).Refusal!.Message);
+        Assert.Equal(QueryErrors.BlockedCheckpoint, (await busy).Refusal!.Message);
     }
 
     [Fact]
@@ -305,7 +317,8 @@ public sealed class ReaderTests
         for (int i = 1; i < 30; i++)
         {
             const string Slow =
-                "SELECT a FROM t; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) SELECT count(*) FROM n; SELECT a FROM t";
+                "SELECT a FROM t; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
+                + "SELECT count(*) FROM n; SELECT a FROM t";
             Task<SqlAnswer> query = StartAsync(database, Slow, Cancellation);
             await database.ExecuteAsync("UPDATE t SET a=a+1");
             string[] lines = TestDatabase.Text(await query).Split('\n');

@@ -7,60 +7,69 @@ namespace Graft.Sqlite.Tests;
 public sealed class RefusalTests
 {
     private const string Tables =
-        "CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t VALUES (1); ANALYZE; CREATE VIEW v AS SELECT 1 AS a";
+        "CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO t VALUES (1); ANALYZE; "
+        + "CREATE VIEW v AS SELECT 1 AS a";
+
+    public static TheoryData<string, string> ForbiddenWrites =>
+        new()
+        {
+            { "ATTACH 'other.db' AS o", SqlErrors.Standard.AttachNotAllowed },
+            { "ATTACH ':memory:' AS o", SqlErrors.Standard.AttachNotAllowed },
+            { "DETACH main", SqlErrors.Standard.AttachNotAllowed },
+            { "CREATE TEMP TABLE q(a)", SqlErrors.Standard.TemporaryObject },
+            { "CREATE TEMPORARY VIEW q AS SELECT 1", SqlErrors.Standard.TemporaryObject },
+            { "CREATE TEMP TRIGGER q AFTER INSERT ON t BEGIN SELECT 1; END", SqlErrors.Standard.TemporaryObject },
+            { "CREATE TABLE temp.q(a)", SqlErrors.Standard.TemporaryObject },
+            { "CREATE VIRTUAL TABLE temp.q USING fts5(a)", SqlErrors.Standard.TemporaryObject },
+            { "SAVEPOINT s", SqlErrors.Standard.SavepointNotAllowed },
+            { "RELEASE graft_entry", SqlErrors.Standard.SavepointNotAllowed },
+            { "ROLLBACK TO graft_entry", SqlErrors.Standard.SavepointNotAllowed },
+            { "SELECT * FROM _graft_row", SqlErrors.Standard.ReservedName },
+            { "SELECT * FROM _GRAFT_Setting", SqlErrors.Standard.ReservedName },
+            { "DELETE FROM _graft_row", SqlErrors.Standard.ReservedName },
+            { "INSERT INTO _graft_setting VALUES ('applied', 9)", SqlErrors.Standard.ReservedName },
+            { "UPDATE _graft_setting SET value=0", SqlErrors.Standard.ReservedName },
+            { "DROP TABLE _graft_row", SqlErrors.Standard.ReservedName },
+            { "ALTER TABLE _graft_row RENAME TO mine", SqlErrors.Standard.ReservedName },
+            { "ALTER TABLE _graft_row ADD COLUMN x", SqlErrors.Standard.ReservedName },
+            { "ALTER TABLE _graft_row DROP COLUMN value", SqlErrors.Standard.ReservedName },
+            { "ALTER TABLE _graft_load DROP COLUMN bytes", SqlErrors.Standard.ReservedName },
+            { "ALTER TABLE _graft_row RENAME COLUMN value TO x", SqlErrors.Standard.ReservedName },
+            { "CREATE TABLE _graft_x(a)", SqlErrors.Standard.ReservedName },
+            { "CREATE VIEW _graft_x AS SELECT 1", SqlErrors.Standard.ReservedName },
+            { "CREATE INDEX x ON _graft_setting(value)", SqlErrors.Standard.ReservedName },
+            { "CREATE INDEX _graft_x ON t(a)", SqlErrors.Standard.ReservedName },
+            { "CREATE TRIGGER x AFTER INSERT ON _graft_row BEGIN SELECT 1; END", SqlErrors.Standard.ReservedName },
+            { "CREATE TRIGGER _graft_x AFTER INSERT ON t BEGIN SELECT 1; END", SqlErrors.Standard.ReservedName },
+            { "CREATE VIRTUAL TABLE _graft_f USING fts5(a)", SqlErrors.Standard.ReservedName },
+            { "CREATE VIRTUAL TABLE _graft USING fts5(a)", SqlErrors.Standard.ReservedName },
+            { "SELECT value FROM t, (SELECT * FROM _graft_setting)", SqlErrors.Standard.ReservedName },
+            { "EXPLAIN SELECT 1", SqlErrors.Standard.ExplainInWrite },
+            { "EXPLAIN QUERY PLAN SELECT * FROM t", SqlErrors.Standard.ExplainInWrite },
+        };
 
     [Theory]
-    [InlineData("ATTACH 'other.db' AS o", Refusals.Attach)]
-    [InlineData("ATTACH ':memory:' AS o", Refusals.Attach)]
-    [InlineData("DETACH main", Refusals.Attach)]
+    [MemberData(nameof(ForbiddenWrites))]
     [InlineData(
         "SELECT load_extension('x')",
-        "load_extension isn't allowed: code has to be the same on every node; ask for it to be built in"
+        "load_extension isn't allowed because all nodes must run the same code; "
+            + "use an extension that is built into SQLite"
     )]
     [InlineData(
         "SELECT fts3_tokenizer('simple')",
-        "fts3_tokenizer isn't allowed: code has to be the same on every node; ask for it to be built in"
+        "fts3_tokenizer isn't allowed because all nodes must run the same code; "
+            + "use an extension that is built into SQLite"
     )]
-    [InlineData("CREATE TEMP TABLE q(a)", Refusals.Temporary)]
-    [InlineData("CREATE TEMPORARY VIEW q AS SELECT 1", Refusals.Temporary)]
-    [InlineData("CREATE TEMP TRIGGER q AFTER INSERT ON t BEGIN SELECT 1; END", Refusals.Temporary)]
-    [InlineData("CREATE TABLE temp.q(a)", Refusals.Temporary)]
-    [InlineData("CREATE VIRTUAL TABLE temp.q USING fts5(a)", Refusals.Temporary)]
-    [InlineData("SAVEPOINT s", Refusals.Savepoint)]
-    [InlineData("RELEASE graft_entry", Refusals.Savepoint)]
-    [InlineData("ROLLBACK TO graft_entry", Refusals.Savepoint)]
-    [InlineData("SELECT * FROM _graft_row", Refusals.Own)]
-    [InlineData("SELECT * FROM _GRAFT_Setting", Refusals.Own)]
-    [InlineData("DELETE FROM _graft_row", Refusals.Own)]
-    [InlineData("INSERT INTO _graft_setting VALUES ('applied', 9)", Refusals.Own)]
-    [InlineData("UPDATE _graft_setting SET value=0", Refusals.Own)]
-    [InlineData("DROP TABLE _graft_row", Refusals.Own)]
-    [InlineData("ALTER TABLE _graft_row RENAME TO mine", Refusals.Own)]
-    [InlineData("ALTER TABLE _graft_row ADD COLUMN x", Refusals.Own)]
-    [InlineData("ALTER TABLE _graft_row DROP COLUMN value", Refusals.Own)]
-    [InlineData("ALTER TABLE _graft_load DROP COLUMN bytes", Refusals.Own)]
-    [InlineData("ALTER TABLE _graft_row RENAME COLUMN value TO x", Refusals.Own)]
-    [InlineData("CREATE TABLE _graft_x(a)", Refusals.Own)]
-    [InlineData("CREATE VIEW _graft_x AS SELECT 1", Refusals.Own)]
-    [InlineData("CREATE INDEX x ON _graft_setting(value)", Refusals.Own)]
-    [InlineData("CREATE INDEX _graft_x ON t(a)", Refusals.Own)]
-    [InlineData("CREATE TRIGGER x AFTER INSERT ON _graft_row BEGIN SELECT 1; END", Refusals.Own)]
-    [InlineData("CREATE TRIGGER _graft_x AFTER INSERT ON t BEGIN SELECT 1; END", Refusals.Own)]
-    [InlineData("CREATE VIRTUAL TABLE _graft_f USING fts5(a)", Refusals.Own)]
-    [InlineData("CREATE VIRTUAL TABLE _graft USING fts5(a)", Refusals.Own)]
-    [InlineData("SELECT value FROM t, (SELECT * FROM _graft_setting)", Refusals.Own)]
-    [InlineData("EXPLAIN SELECT 1", Refusals.Explain)]
-    [InlineData("EXPLAIN QUERY PLAN SELECT * FROM t", Refusals.Explain)]
     [InlineData(
         "CREATE VIRTUAL TABLE d USING dbstat",
-        "the module dbstat isn't allowed: what it reads differs between nodes"
+        "the module dbstat isn't allowed because its results can differ between nodes"
     )]
     [InlineData(
         "CREATE VIRTUAL TABLE d USING fts3tokenize",
-        "the module fts3tokenize isn't allowed: what it reads differs between nodes"
+        "the module fts3tokenize isn't allowed because its results can differ between nodes"
     )]
-    [InlineData("PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys=OFF holds for one request")]
-    [InlineData("PRAGMA recursive_triggers=ON", "PRAGMA recursive_triggers=ON holds for one request")]
+    [InlineData("PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys=OFF lasts for one request")]
+    [InlineData("PRAGMA recursive_triggers=ON", "PRAGMA recursive_triggers=ON lasts for one request")]
     [InlineData("PRAGMA /**/ secure_delete=ON", "PRAGMA secure_delete isn't allowed here: ")]
     [InlineData("PRAGMA ignore_check_constraints=ON", "PRAGMA ignore_check_constraints isn't allowed here: ")]
     [InlineData("PRAGMA case_sensitive_like=ON", "PRAGMA case_sensitive_like isn't allowed here: ")]
@@ -109,7 +118,7 @@ public sealed class RefusalTests
         await database.ExecuteAsync("CREATE TRIGGER c INSTEAD OF UPDATE ON w BEGIN UPDATE u SET a=new.a; END");
 
         Assert.Matches(
-            $"^({Refusals.ViewRowId}|no such column: (rowid|oid))$",
+            $"^({SqlErrors.Standard.ViewRowId}|no such column: (rowid|oid))$",
             (await database.ExecuteAsync(sql)).FirstFailure!.Message
         );
 
@@ -131,7 +140,8 @@ public sealed class RefusalTests
     [InlineData("; /* none */ ;UPDATE u SET (a, b)=(SELECT 1, 2) FROM w")]
     [InlineData("UPDATE u SET (a, b)=(SELECT 1, 2 FROM (SELECT u.a AS x FROM t LIMIT 3) s JOIN u AS o ON 1) FROM w")]
     [InlineData(
-        "SELECT 1; WITH c AS (SELECT 1) UPDATE u SET b=1, (a)=((SELECT 1 FROM (SELECT u.a FROM t GROUP BY 1), t)) FROM w, c WHERE w.a=1"
+        "SELECT 1; WITH c AS (SELECT 1) UPDATE u SET b=1, (a)=((SELECT 1 FROM (SELECT u.a FROM t GROUP BY 1), t)) "
+            + "FROM w, c WHERE w.a=1"
     )]
     [InlineData("CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; UPDATE u SET (a, b)=(SELECT 1, 2) FROM w; END")]
     public async Task A_row_value_subquery_in_update_from_is_rejected(string sql)
@@ -139,10 +149,11 @@ public sealed class RefusalTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             Tables
-                + "; CREATE TABLE u(a, b); INSERT INTO u VALUES (1, 2); CREATE VIEW w AS SELECT a FROM u UNION ALL SELECT a FROM t"
+                + "; CREATE TABLE u(a, b); INSERT INTO u VALUES (1, 2); "
+                + "CREATE VIEW w AS SELECT a FROM u UNION ALL SELECT a FROM t"
         );
 
-        Assert.Equal(Refusals.RowBesideFrom, (await database.ExecuteAsync(sql)).Refusal?.Message);
+        Assert.Equal(SqlErrors.Standard.RowValueUpdateFrom, (await database.ExecuteAsync(sql)).Refusal?.Message);
 
         Assert.Equal(
             "changed 1 last 0",
@@ -164,7 +175,7 @@ public sealed class RefusalTests
     public async Task AVacuumOfAnyOtherKindIsRefusedAsync(string sql)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        Assert.Equal(Refusals.VacuumAmong, (await database.ExecuteAsync(sql)).FirstFailure!.Message);
+        Assert.Equal(SqlErrors.Standard.VacuumNotAlone, (await database.ExecuteAsync(sql)).FirstFailure!.Message);
     }
 
     [Theory]
@@ -197,7 +208,8 @@ public sealed class RefusalTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
             Tables
-                + "; CREATE VIRTUAL TABLE g USING fts4(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE f_notes(a); INSERT INTO f VALUES ('a')"
+                + "; CREATE VIRTUAL TABLE g USING fts4(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b); "
+                + "CREATE TABLE f_notes(a); INSERT INTO f VALUES ('a')"
         );
         await database.ExecuteAsync("VACUUM");
         Assert.Matches(
@@ -212,7 +224,8 @@ public sealed class RefusalTests
         Assert.Null(
             (
                 await database.ExecuteAsync(
-                    "INSERT INTO f_notes VALUES (1); INSERT INTO f VALUES ('b'); INSERT INTO g VALUES ('c'); INSERT INTO r VALUES (1, 2, 3); ALTER TABLE f RENAME TO h; DROP TABLE h"
+                    "INSERT INTO f_notes VALUES (1); INSERT INTO f VALUES ('b'); INSERT INTO g VALUES ('c'); "
+                        + "INSERT INTO r VALUES (1, 2, 3); ALTER TABLE f RENAME TO h; DROP TABLE h"
                 )
             ).FirstFailure
         );
@@ -226,7 +239,7 @@ public sealed class RefusalTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(Tables);
         SqlAnswer answer = await database.ExecuteAsync($"INSERT INTO t VALUES (7); {sql}");
-        Assert.StartsWith(Refusals.Own, answer.Refusal!.Message, StringComparison.Ordinal);
+        Assert.StartsWith(SqlErrors.Standard.ReservedName, answer.Refusal!.Message, StringComparison.Ordinal);
         Assert.Equal("1", await database.RowsAsync("SELECT count(*) FROM t"));
     }
 
@@ -236,29 +249,41 @@ public sealed class RefusalTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(Tables);
         await database.ExecuteAsync(
-            "CREATE TRIGGER tr AFTER INSERT ON t BEGIN DELETE FROM _graft_row; END; CREATE VIEW w AS SELECT * FROM _graft_row"
+            "CREATE TRIGGER tr AFTER INSERT ON t BEGIN DELETE FROM _graft_row; END; "
+                + "CREATE VIEW w AS SELECT * FROM _graft_row"
         );
-        Assert.Equal(Refusals.Own, (await database.ExecuteAsync("INSERT INTO t VALUES (2)")).FirstFailure?.Message);
-        Assert.Equal(Refusals.Own, (await database.ExecuteAsync("SELECT * FROM w")).FirstFailure?.Message);
+        Assert.Equal(
+            SqlErrors.Standard.ReservedName,
+            (await database.ExecuteAsync("INSERT INTO t VALUES (2)")).FirstFailure?.Message
+        );
+        Assert.Equal(
+            SqlErrors.Standard.ReservedName,
+            (await database.ExecuteAsync("SELECT * FROM w")).FirstFailure?.Message
+        );
     }
 
     [Theory]
     [InlineData("PRAGMA user_version=7; PRAGMA user_version; PRAGMA application_id=8; PRAGMA application_id")]
     [InlineData(
-        "PRAGMA table_info(t); PRAGMA table_xinfo(t); PRAGMA index_list(t); PRAGMA foreign_key_list(t); PRAGMA foreign_key_check; PRAGMA page_size"
+        "PRAGMA table_info(t); PRAGMA table_xinfo(t); PRAGMA index_list(t); PRAGMA foreign_key_list(t); "
+            + "PRAGMA foreign_key_check; PRAGMA page_size"
     )]
     [InlineData("SELECT name FROM pragma_table_info('t'); SELECT * FROM pragma_index_list('t')")]
     [InlineData(
-        "SELECT name, rootpage FROM sqlite_master WHERE name='t'; DELETE FROM sqlite_stat1; SELECT * FROM json_each('[1]')"
+        "SELECT name, rootpage FROM sqlite_master WHERE name='t'; DELETE FROM sqlite_stat1; "
+            + "SELECT * FROM json_each('[1]')"
     )]
     [InlineData(
-        "CREATE TABLE graft_x(a); CREATE TABLE agraft_(a); DROP TABLE graft_x; ALTER TABLE t RENAME TO tt; SELECT '_graft_row'"
+        "CREATE TABLE graft_x(a); CREATE TABLE agraft_(a); DROP TABLE graft_x; ALTER TABLE t RENAME TO tt; "
+            + "SELECT '_graft_row'"
     )]
     [InlineData(
-        "CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE VIRTUAL TABLE r32 USING rtree_i32(id, a, b); CREATE VIRTUAL TABLE f3 USING fts3(a); CREATE VIRTUAL TABLE aux USING fts4aux(f3); SELECT * FROM aux"
+        "CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE VIRTUAL TABLE r32 USING rtree_i32(id, a, b); CREATE "
+            + "VIRTUAL TABLE f3 USING fts3(a); CREATE VIRTUAL TABLE aux USING fts4aux(f3); SELECT * FROM aux"
     )]
     [InlineData(
-        "BEGIN; SELECT 1; END; BEGIN EXCLUSIVE; COMMIT TRANSACTION; REINDEX; ANALYZE; ANALYZE t; INSERT INTO f VALUES ('a'); SELECT * FROM f WHERE f MATCH 'a'"
+        "BEGIN; SELECT 1; END; BEGIN EXCLUSIVE; COMMIT TRANSACTION; REINDEX; ANALYZE; ANALYZE t; "
+            + "INSERT INTO f VALUES ('a'); SELECT * FROM f WHERE f MATCH 'a'"
     )]
     [InlineData("SELECT 'attach', 'vacuum', 'pragma journal_mode' -- ATTACH\n; ; /* SAVEPOINT */")]
     public async Task Statements_that_resemble_forbidden_ones_are_allowed(string sql)
@@ -300,31 +325,37 @@ public sealed class RefusalTests
         SqlAnswer answer = (
             await database.ExecuteAsync(TestDatabase.Request(views) with { StepBudget = SqlRequest.StepBudgetMax })
         )[0];
-        Assert.Equal(Refusals.TooManyObjects, answer.Refusal?.Message);
+        Assert.Equal(SqlErrors.Standard.TooManyObjects, answer.Refusal?.Message);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE type='view'"));
     }
 
+    public static TheoryData<string, string, int> ForbiddenQueries =>
+        new()
+        {
+            { "ATTACH 'x' AS y", SqlErrors.Standard.AttachNotAllowed, ResultCode.Authorization },
+            { "SELECT * FROM _graft_row", SqlErrors.Standard.ReservedName, ResultCode.Authorization },
+            { "CREATE TEMP TABLE q(a)", SqlErrors.Standard.TemporaryObject, ResultCode.Authorization },
+        };
+
     [Theory]
-    [InlineData("INSERT INTO t VALUES (1)", Refusals.ReadOnly, ResultCode.ReadOnly)]
-    [InlineData("CREATE TABLE q(a)", Refusals.ReadOnly, ResultCode.ReadOnly)]
-    [InlineData("DELETE FROM t RETURNING a", Refusals.ReadOnly, ResultCode.ReadOnly)]
-    [InlineData("ANALYZE", Refusals.ReadOnly, ResultCode.ReadOnly)]
-    [InlineData("ATTACH 'x' AS y", Refusals.Attach, ResultCode.Authorization)]
+    [MemberData(nameof(ForbiddenQueries))]
+    [InlineData("INSERT INTO t VALUES (1)", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
+    [InlineData("CREATE TABLE q(a)", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
+    [InlineData("DELETE FROM t RETURNING a", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
+    [InlineData("ANALYZE", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("VACUUM", "", ResultCode.Error)]
     [InlineData("VACUUM INTO '/tmp/graft-copy.db'", "", ResultCode.Error)]
-    [InlineData("SELECT * FROM _graft_row", Refusals.Own, ResultCode.Authorization)]
     [InlineData("PRAGMA query_only=OFF", "PRAGMA query_only isn't allowed here", ResultCode.Authorization)]
-    [InlineData("PRAGMA user_version=3", Refusals.ReadOnly, ResultCode.ReadOnly)]
+    [InlineData("PRAGMA user_version=3", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys isn't allowed here", ResultCode.Authorization)]
     [InlineData(
         "SELECT * FROM pragma_soft_heap_limit",
         "PRAGMA soft_heap_limit isn't allowed here",
         ResultCode.Authorization
     )]
-    [InlineData("BEGIN", "a query is one snapshot already", ResultCode.Authorization)]
-    [InlineData("COMMIT", "a query is one snapshot already", ResultCode.Authorization)]
-    [InlineData("SAVEPOINT s", "a query is one snapshot already", ResultCode.Authorization)]
-    [InlineData("CREATE TEMP TABLE q(a)", Refusals.Temporary, ResultCode.Authorization)]
+    [InlineData("BEGIN", "transaction statements are not allowed in a query", ResultCode.Authorization)]
+    [InlineData("COMMIT", "transaction statements are not allowed in a query", ResultCode.Authorization)]
+    [InlineData("SAVEPOINT s", "transaction statements are not allowed in a query", ResultCode.Authorization)]
     [InlineData("SELECT load_extension('x')", "load_extension isn't allowed", ResultCode.Authorization)]
     public async Task A_query_cannot_write_or_read_internal_state(string sql, string message, int code)
     {
@@ -339,16 +370,19 @@ public sealed class RefusalTests
 
     [Theory]
     [InlineData(
-        "PRAGMA page_count; PRAGMA freelist_count; PRAGMA page_size; PRAGMA integrity_check; PRAGMA quick_check; PRAGMA compile_options; PRAGMA function_list; PRAGMA module_list"
+        "PRAGMA page_count; PRAGMA freelist_count; PRAGMA page_size; PRAGMA integrity_check; PRAGMA quick_check; "
+            + "PRAGMA compile_options; PRAGMA function_list; PRAGMA module_list"
     )]
     [InlineData(
-        "EXPLAIN SELECT 1; EXPLAIN QUERY PLAN SELECT * FROM t; SELECT random(), datetime('now'); SELECT * FROM f WHERE f MATCH 'x'; SELECT * FROM pragma_page_count"
+        "EXPLAIN SELECT 1; EXPLAIN QUERY PLAN SELECT * FROM t; SELECT random(), datetime('now'); "
+            + "SELECT * FROM f WHERE f MATCH 'x'; SELECT * FROM pragma_page_count"
     )]
     [InlineData("SELECT rootpage FROM sqlite_master; PRAGMA user_version; PRAGMA table_info(t)")]
     // Queries that ORMs send when they connect.
     [InlineData("PRAGMA foreign_keys=ON; PRAGMA foreign_keys(1); PRAGMA main.foreign_keys = 'yes'")]
     [InlineData(
-        "PRAGMA read_uncommitted; PRAGMA foreign_keys; PRAGMA recursive_triggers; PRAGMA synchronous; PRAGMA journal_mode; PRAGMA cache_size; PRAGMA busy_timeout"
+        "PRAGMA read_uncommitted; PRAGMA foreign_keys; PRAGMA recursive_triggers; PRAGMA synchronous; "
+            + "PRAGMA journal_mode; PRAGMA cache_size; PRAGMA busy_timeout"
     )]
     public async Task A_query_may_read_node_local_information(string sql)
     {
@@ -378,14 +412,15 @@ public sealed class RefusalTests
             "CREATE VIRTUAL TABLE f USING fts4(x); CREATE TABLE other_stat(id INTEGER PRIMARY KEY)"
         );
         Assert.StartsWith(
-            "refused 1: the option automerge",
+            "refused 1: the FTS4 option automerge",
             TestDatabase.Text(await database.ExecuteAsync("INSERT INTO f(f) VALUES ('automerge=4')")),
             StringComparison.Ordinal
         );
         Assert.Null(
             (
                 await database.ExecuteAsync(
-                    "INSERT INTO other_stat VALUES (2); INSERT INTO f VALUES ('one'), ('two'), ('three'); INSERT INTO f(f) VALUES ('merge=1,2')"
+                    "INSERT INTO other_stat VALUES (2); INSERT INTO f VALUES ('one'), ('two'), ('three'); "
+                        + "INSERT INTO f(f) VALUES ('merge=1,2')"
                 )
             ).FirstFailure
         );
@@ -439,7 +474,8 @@ public sealed class RefusalTests
         await using TestDatabase first = await TestDatabase.OpenAsync();
         await using TestDatabase second = await TestDatabase.OpenAsync();
         await first.ExecuteAsync(
-            "CREATE TABLE u(a); CREATE TABLE t(a, CHECK (total_changes() > 0)); INSERT INTO u VALUES (1); INSERT INTO t VALUES (1)"
+            "CREATE TABLE u(a); CREATE TABLE t(a, CHECK (total_changes() > 0)); INSERT INTO u VALUES (1); "
+                + "INSERT INTO t VALUES (1)"
         );
         await second.RestoreAsync(await first.ImageAsync(), 1);
         Assert.Equal(await first.DigestAsync(), await second.DigestAsync());

@@ -67,10 +67,12 @@ internal sealed class RightsDraws
         "WITH n AS (SELECT x FROM {0}) SELECT count(*) FROM n",
         "WITH {1} AS (SELECT x, y FROM {0}) SELECT * FROM {1}",
         "WITH {0} AS (SELECT 1 AS x) SELECT count(*) FROM {0}, {1}",
-        "WITH RECURSIVE n(i) AS (SELECT max(x) FROM {0} UNION ALL SELECT i - 1 FROM n WHERE i > 0) SELECT count(*) FROM n",
+        "WITH RECURSIVE n(i) AS (SELECT max(x) FROM {0} UNION ALL SELECT i - 1 FROM n WHERE i > 0) SELECT "
+            + "count(*) FROM n",
         "SELECT x FROM {0} WHERE CASE WHEN x = {2} AND y < 1 THEN abs(-9223372036854775807 - 1) ELSE 1 END",
         "SELECT count(*) FROM {0} WHERE json_extract(CASE WHEN x = {2} THEN '(' ELSE '1' END, '$') = 1",
-        "SELECT a.k FROM {0} AS a JOIN {1} AS b ON CASE WHEN a.y < 1 THEN abs(-9223372036854775807 - 1) ELSE a.x = b.x END",
+        "SELECT a.k FROM {0} AS a JOIN {1} AS b ON CASE WHEN a.y < 1 THEN abs(-9223372036854775807 - 1) "
+            + "ELSE a.x = b.x END",
         "SELECT name, seq FROM sqlite_sequence",
         "PRAGMA foreign_key_check({0})",
         "SELECT count(*) FROM pragma_table_info('{0}')",
@@ -94,7 +96,8 @@ internal sealed class RightsDraws
         "UPDATE {0} SET x = {2} WHERE y > 1",
         "UPDATE {0} SET x = 1 WHERE CASE WHEN x = {2} AND y < 1 THEN abs(-9223372036854775807 - 1) ELSE 1 END",
         "DELETE FROM {0} WHERE CASE WHEN y < 1 THEN abs(-9223372036854775807 - 1) ELSE x = {2} END",
-        "SELECT 1 WHERE EXISTS(SELECT 1 FROM {0} WHERE CASE WHEN y < 1 THEN abs(-9223372036854775807 - 1) ELSE x = {2} END)",
+        "SELECT 1 WHERE EXISTS(SELECT 1 FROM {0} WHERE CASE WHEN y < 1 THEN abs(-9223372036854775807 - 1) "
+            + "ELSE x = {2} END)",
         "SELECT {1}.x, total_changes(), changes(), last_insert_rowid() FROM {1} CROSS JOIN {0} ON {0}.x = {1}.x",
         "DELETE FROM {0} WHERE x IN (SELECT x FROM {1})",
         "DELETE FROM {0} WHERE k = {2}",
@@ -217,7 +220,8 @@ internal sealed class RightsDraws
         string from = Pick(_names);
         string change = new[] { "INSERT", "UPDATE", "DELETE" }[Draw(3)];
         _triggers.Add(
-            $"CREATE TRIGGER of_{on} {when} {change} ON {on} BEGIN INSERT INTO {Log} SELECT k, x, y FROM {from} WHERE y > 0; END"
+            $"CREATE TRIGGER of_{on} {when} {change} ON {on} BEGIN INSERT INTO {Log} SELECT k, x, y FROM {from} "
+                + "WHERE y > 0; END"
         );
         _sources.TryAdd(on, []);
         _sources[on].Add(from);

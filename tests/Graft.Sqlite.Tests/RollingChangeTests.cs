@@ -53,7 +53,7 @@ public sealed class RollingChangeTests
                 "b and c have offered it"
             );
             Assert.EndsWith(
-                "(2 of 3 were)",
+                "(2 of 3 are ready)",
                 fleet.Machines["b"].ExplainLibrary(fleet.Members),
                 StringComparison.Ordinal
             );

@@ -153,7 +153,8 @@ public sealed class RotTests
         var disk = new SimulatedDisk(new SeededRandom(1));
         TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
         await database.ExecuteAsync(
-            "CREATE TABLE u(a); CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 400) INSERT INTO t SELECT hex(randomblob(500)) FROM n"
+            "CREATE TABLE u(a); CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "
+                + "WHERE i < 400) INSERT INTO t SELECT hex(randomblob(500)) FROM n"
         );
         await database.Machine.CheckpointAsync();
 
@@ -171,8 +172,8 @@ public sealed class RotTests
     private static async Task ExpectGivenUpAsync(Func<Task> use)
     {
         SqliteException told = await Assert.ThrowsAsync<SqliteException>(use);
-        Assert.Contains("is given up: it's damaged", told.Message, StringComparison.Ordinal);
-        Assert.Contains("the next start takes the newest snapshot", told.Message, StringComparison.Ordinal);
+        Assert.Contains("is given up: the file is corrupt", told.Message, StringComparison.Ordinal);
+        Assert.Contains("next start, the node restores the latest snapshot", told.Message, StringComparison.Ordinal);
     }
 
     private static async Task ExpectNewStartAsync(TestDatabase database, SimulatedDisk disk)

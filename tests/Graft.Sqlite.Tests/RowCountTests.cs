@@ -131,7 +131,7 @@ public sealed class RowCountTests
 
         SqlAnswer answer = Call(open, Expecting(1, Update, 1, 1), new SqlStatement("ROLLBACK TO a"));
 
-        Assert.Equal(Refusals.SavepointBesideCounts, answer.FirstFailure?.Message);
+        Assert.Equal(SqlErrors.Standard.SavepointWithRowCounts, answer.FirstFailure?.Message);
         Assert.Equal("changed 0 last 0", open.Execute("RELEASE a"));
         Assert.Equal("'ada'\n'grace'", open.Execute("SELECT name FROM people"));
     }

@@ -157,7 +157,8 @@ public sealed class RuleSetTests
             }
         );
         await database.ExecuteAsync(
-            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO t SELECT hex(zeroblob(50)) FROM n"
+            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
+                + "INSERT INTO t SELECT hex(zeroblob(50)) FROM n"
         );
         await using IAsyncEnumerator<SqlAnswer> pieces = database
             .Machine.StreamAsync(
@@ -185,7 +186,8 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         var later = new Fingerprint(
             "0123456789abcdef0123456789abcdef",
-            $"SQLite {database.Machine.LibraryVersion}, {SqlRules.Label(SqlRules.Newest.Number + 1)}, foreign keys enforced, fingerprint 01234567"
+            $"SQLite {database.Machine.LibraryVersion}, {SqlRules.Label(SqlRules.Newest.Number + 1)}, foreign keys "
+                + "enforced, fingerprint 01234567"
         );
 
         SqliteLibraryException halted = await Assert.ThrowsAsync<SqliteLibraryException>(() =>
@@ -193,11 +195,12 @@ public sealed class RuleSetTests
         );
 
         Assert.Contains(
-            $"{SqlRules.Label(SqlRules.Newest.Number + 1)}, and this program has them up to {SqlRules.Newest.Number}",
+            $"{SqlRules.Label(SqlRules.Newest.Number + 1)}, but this release supports only versions up to "
+                + $"{SqlRules.Newest.Number}",
             halted.Message,
             StringComparison.Ordinal
         );
-        Assert.Contains("Update this node to the release", halted.Message, StringComparison.Ordinal);
+        Assert.Contains("Upgrade this node to the release", halted.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Statements that later rule sets accept must still be rejected while set 1 is in force.</summary>
@@ -217,7 +220,8 @@ public sealed class RuleSetTests
             }
         );
         await database.ExecuteAsync(
-            "CREATE TABLE t(a); CREATE VIEW shape AS SELECT name FROM pragma_table_info('t'); CREATE VIRTUAL TABLE f USING fts5(a)"
+            "CREATE TABLE t(a); CREATE VIEW shape AS SELECT name FROM pragma_table_info('t'); "
+                + "CREATE VIRTUAL TABLE f USING fts5(a)"
         );
         await database.ExecuteAsync(
             "CREATE VIEW hits AS SELECT highlight(f, 0, '[', ']') AS line FROM f WHERE f MATCH 'a'"
@@ -250,7 +254,8 @@ public sealed class RuleSetTests
         foreach (TestDatabase database in new[] { first, second })
         {
             await database.ExecuteAsync(
-                "CREATE TABLE t(a, b); CREATE INDEX j ON t(b); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO t SELECT i, i FROM n"
+                "CREATE TABLE t(a, b); CREATE INDEX j ON t(b); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i "
+                    + "+ 1 FROM n WHERE i < 20000) INSERT INTO t SELECT i, i FROM n"
             );
         }
 
@@ -284,7 +289,8 @@ public sealed class RuleSetTests
             }
         );
         const string Housing =
-            "CREATE VIRTUAL TABLE housing USING fts5(body); INSERT INTO housing VALUES ('a house'); INSERT INTO gifts_content VALUES ('free')";
+            "CREATE VIRTUAL TABLE housing USING fts5(body); INSERT INTO housing VALUES ('a house'); "
+            + "INSERT INTO gifts_content VALUES ('free')";
         foreach (TestDatabase database in new[] { first, second })
         {
             Assert.Null((await database.ExecuteAsync(Gifts)).FirstFailure);
@@ -362,14 +368,15 @@ public sealed class RuleSetTests
             }
         )
         {
-            Assert.Equal(Refusals.ManyPaths, Failure(await database.ExecuteAsync(sql)));
-            Assert.Equal(Refusals.ManyPaths, Failure(await database.QueryAsync(sql)));
+            Assert.Equal(SqlErrors.Standard.TooManyJsonPaths, Failure(await database.ExecuteAsync(sql)));
+            Assert.Equal(SqlErrors.Standard.TooManyJsonPaths, Failure(await database.QueryAsync(sql)));
         }
 
         Assert.Null(
             (
                 await database.ExecuteAsync(
-                    $"SELECT json_extract('{{}}', {List(126, static i => $"'$.k{i}'")}), json_array({List(900, static i => $"{i}")})"
+                    $"SELECT json_extract('{{}}', {List(126, static i => $"'$.k{i}'")}), "
+                        + $"json_array({List(900, static i => $"{i}")})"
                 )
             ).FirstFailure
         );

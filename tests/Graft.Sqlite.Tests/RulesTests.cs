@@ -16,9 +16,12 @@ namespace Graft.Sqlite.Tests;
 public sealed class RulesTests
 {
     private const string Schema =
-        "CREATE TABLE t(id INTEGER PRIMARY KEY, a, x, j); CREATE INDEX i ON t(a); CREATE TABLE l(id INTEGER PRIMARY KEY, a); CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1);"
-        + "CREATE VIEW v AS SELECT a, x FROM t WHERE id > 0; CREATE VIEW w AS SELECT p.a FROM v p, v q; CREATE TRIGGER r AFTER INSERT ON l BEGIN UPDATE t SET a=new.a WHERE id=1; END;"
-        + "INSERT INTO t VALUES (1, 7, hex(zeroblob(1000)), '{\"a\":{\"b\":[1,2,3]}}'), (2, -1.5, 'abc', '[]'), (3, NULL, x'00ff', NULL);"
+        "CREATE TABLE t(id INTEGER PRIMARY KEY, a, x, j); CREATE INDEX i ON t(a); "
+        + "CREATE TABLE l(id INTEGER PRIMARY KEY, a); CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1);"
+        + "CREATE VIEW v AS SELECT a, x FROM t WHERE id > 0; CREATE VIEW w AS SELECT p.a FROM v p, v q; "
+        + "CREATE TRIGGER r AFTER INSERT ON l BEGIN UPDATE t SET a=new.a WHERE id=1; END;"
+        + "INSERT INTO t VALUES (1, 7, hex(zeroblob(1000)), '{\"a\":{\"b\":[1,2,3]}}'), (2, -1.5, 'abc', '[]'), (3, "
+        + "NULL, x'00ff', NULL);"
         + "PRAGMA user_version=5";
 
     private static readonly (string Kind, string Sql)[] Statements =
@@ -64,7 +67,8 @@ public sealed class RulesTests
         ("parameters by name", $"SELECT 1 WHERE 0 IN ({List(500, static i => $":p{i}")})"),
         (
             "constants of a CASE",
-            $"SELECT CASE a {string.Concat(Enumerable.Range(0, 300).Select(static i => $" WHEN {i} THEN {i}"))} END FROM t"
+            "SELECT CASE a "
+                + $"{string.Concat(Enumerable.Range(0, 300).Select(static i => $" WHEN {i} THEN {i}"))} END FROM t"
         ),
         ("constants of a list", $"SELECT 1 WHERE 0 IN ({List(500, static i => $"{i + 1}")})"),
         ("common table expressions", $"WITH {List(100, static i => $"c{i} AS (SELECT 1)")} SELECT 1"),
@@ -89,7 +93,8 @@ public sealed class RulesTests
         ("an explanation", "EXPLAIN SELECT 1"),
         (
             "an answer that is too long",
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT x FROM n, t WHERE t.id=1"
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT x FROM n, "
+                + "t WHERE t.id=1"
         ),
         ("a budget spent", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT sum(i) FROM n"),
     ];
@@ -108,9 +113,21 @@ public sealed class RulesTests
             : Number($"set {number}, not released, on SQLite {library.Version}");
         string settings = isReleased
             ? ""
-            : $"\n\n{rules.NameFor(library)["SqlRules { ".Length..^" }".Length].Replace(", ", "\n", StringComparison.Ordinal)}";
+            : "\n\n"
+                + rules
+                    .NameFor(library)["SqlRules { ".Length..^" }".Length]
+                    .Replace(", ", "\n", StringComparison.Ordinal);
         string found =
-            $"{name}{settings}\n\n{string.Join("\n\n", await ChargesAsync(rules), await AllowedAsync(rules), Functions(), Limits(), await DigestAsync(rules))}\n";
+            $"{name}{settings}\n\n"
+            + string.Join(
+                "\n\n",
+                await ChargesAsync(rules),
+                await AllowedAsync(rules),
+                Functions(),
+                Limits(),
+                await DigestAsync(rules)
+            )
+            + "\n";
         found += await DecimalsAsync(rules);
 
         string path = Path.Combine(SourceTree.Root, "tests", "Graft.Sqlite.Tests", Number($"rules-{number}.txt"));
@@ -128,7 +145,7 @@ public sealed class RulesTests
         {
             // Fail, so that a rewrite cannot be mistaken for a passing run.
             await File.WriteAllTextAsync(path, found, TestContext.Current.CancellationToken);
-            Assert.Fail($"{path} was written anew. Read the difference: it is the review.");
+            Assert.Fail($"{path} was regenerated. Review the diff.");
         }
 
         Assert.True(
@@ -136,17 +153,17 @@ public sealed class RulesTests
             (
                 mayChange
                     ? $"""
-                    Set {number} of the rules decides otherwise than {Path.GetFileName(path)} says. {(
-                        isReleased ? "It's released, but SQLite is another version" : "It isn't released, so it may"
-                    )}.
-                    If you meant that, GRAFT_REWRITE=1 ./test --filter-class '*RulesTests' writes the file anew; read the difference.
+                    Rule set {number} differs from {Path.GetFileName(path)}. The file may change, because
+                    {(isReleased ? "it was written for another SQLite version" : "the set isn't released")}.
+                    If the change is intended, run GRAFT_REWRITE=1 ./test --filter-class '*RulesTests' and review
+                    the diff.
                     """
                     : $"""
-                    Set {number} of the rules is released, and decides otherwise now.
+                    Rule set {number} is released, but its behavior has changed.
 
-                    Each node decides for itself what a request is charged and whether it's refused. While a cluster is updated, nodes of two releases apply the same log: where they decide
-                    otherwise their data differ. If you didn't mean to change this, take it back. If you did, make it a rule of the newest set, on which the place that you have changed
-                    depends: SqlRules says how (docs/internals/sqlite.md, section 13).
+                    During a rolling upgrade, nodes of two releases apply the same log. If they charge or reject a
+                    request differently, their data diverges. Revert the change, or make it a rule of the newest set,
+                    as SqlRules describes (docs/internals/sqlite.md, section 13).
                     """
             ) + $"\n\n{string.Join('\n', changes.Take(40))}"
         );
@@ -222,7 +239,9 @@ public sealed class RulesTests
             modules: {string.Join(' ', modules.Where(static name => Modules.IsAllowed(Encoding.UTF8.GetBytes(name))))}
             functions refused: {string.Join(
                 ' ',
-                functions.Where(static name => Modules.WhyNotCall(Encoding.UTF8.GetBytes(name)) is not null)
+                functions.Where(static name =>
+                    Modules.WhyNotCall(Encoding.UTF8.GetBytes(name), SqlErrors.Standard) is not null
+                )
             )}
             pragmas: {string.Join(
                 ' ',
@@ -242,7 +261,8 @@ public sealed class RulesTests
             MeteredFunctions
                 .All.GroupBy(static each => (each.Name, each.Cost))
                 .Select(static each =>
-                    $"{each.Key.Cost} {each.Key.Name} {string.Join(',', each.Select(static one => one.Arguments).Where(static count => count < 10))}"
+                    $"{each.Key.Cost} {each.Key.Name} "
+                    + $"{string.Join(',', each.Select(static one => one.Arguments).Where(static count => count < 10))}"
                 )
         );
 
@@ -282,7 +302,8 @@ public sealed class RulesTests
         await using TestDatabase database = await OpenAsync(rules);
         await database.ExecuteAsync(
             Schema
-                + "; CREATE TABLE k(b TEXT, c, g AS (c + 1), h AS (c + 2) STORED, PRIMARY KEY (c, b)) WITHOUT ROWID; INSERT INTO k VALUES ('ü', 9223372036854775806 - 10), ('', 1e300)"
+                + "; CREATE TABLE k(b TEXT, c, g AS (c + 1), h AS (c + 2) STORED, PRIMARY KEY (c, b)) WITHOUT "
+                + "ROWID; INSERT INTO k VALUES ('ü', 9223372036854775806 - 10), ('', 1e300)"
         );
         return $"a digest: {(await database.DigestAsync()).ToString("x32", CultureInfo.InvariantCulture)}";
     }

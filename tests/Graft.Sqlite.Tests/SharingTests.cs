@@ -45,7 +45,7 @@ public sealed class SharingTests
 
         foreach (SqlAnswer answer in await Task.WhenAll(endless))
         {
-            Assert.Contains("ran for longer than 2 s", answer.Refusal?.Message, StringComparison.Ordinal);
+            Assert.Contains("timed out after 2 s", answer.Refusal?.Message, StringComparison.Ordinal);
         }
     }
 
@@ -56,7 +56,8 @@ public sealed class SharingTests
 
         SqlAnswer answer = await AskAsync(
             database,
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT max(hex(zeroblob(20000000+i%2))) FROM n",
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT "
+                + "max(hex(zeroblob(20000000+i%2))) FROM n",
             "ada",
             "",
             TestContext.Current.CancellationToken,
@@ -64,7 +65,7 @@ public sealed class SharingTests
         );
 
         // SQLite calls the progress handler every thousand steps, which would take many seconds here.
-        Assert.Contains("ran for longer than 1 s", TestDatabase.Text(answer), StringComparison.Ordinal);
+        Assert.Contains("timed out after 1 s", TestDatabase.Text(answer), StringComparison.Ordinal);
         Assert.InRange(answer.Steps, 1, 999);
     }
 
@@ -78,7 +79,8 @@ public sealed class SharingTests
             }
         );
         const string Sorts =
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT {0}), m AS MATERIALIZED (SELECT randomblob(1000000) b FROM n) SELECT count(*) FROM (SELECT b FROM m ORDER BY b)";
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT {0}), m AS MATERIALIZED (SELECT "
+            + "randomblob(1000000) b FROM n) SELECT count(*) FROM (SELECT b FROM m ORDER BY b)";
 
         SqlAnswer large = await AskAsync(
             database,
@@ -98,7 +100,7 @@ public sealed class SharingTests
         );
 
         Assert.Contains(
-            "needs more room on the disk than queries have",
+            "needs more temporary disk space than is available",
             TestDatabase.Text(large),
             StringComparison.Ordinal
         );
@@ -119,7 +121,8 @@ public sealed class SharingTests
 
         SqlAnswer answer = await AskAsync(
             database,
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 100) SELECT count(*) FROM (SELECT randomblob(1000000) b FROM n ORDER BY b)",
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 100) SELECT count(*) FROM (SELECT "
+                + "randomblob(1000000) b FROM n ORDER BY b)",
             "ada",
             "",
             TestContext.Current.CancellationToken,
@@ -127,7 +130,7 @@ public sealed class SharingTests
         );
 
         Assert.Contains(
-            "needs more room on the disk than queries have",
+            "needs more temporary disk space than is available",
             TestDatabase.Text(answer),
             StringComparison.Ordinal
         );

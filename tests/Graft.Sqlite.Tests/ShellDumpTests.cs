@@ -7,18 +7,22 @@ namespace Graft.Sqlite.Tests;
 public sealed class ShellDumpTests
 {
     // Output of sqlite3 3.46 for tables filled by INSERT.
-    private const string Dump = """
-        PRAGMA foreign_keys=OFF;
-        BEGIN TRANSACTION;
-        CREATE TABLE plain(a);
-        INSERT INTO plain VALUES('x');
-        PRAGMA writable_schema=ON;
-        INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','docs','docs',0,'CREATE VIRTUAL TABLE docs USING fts5(body, tokenize=''porter'')');
-        $SHADOWS$
-        CREATE TRIGGER r AFTER INSERT ON plain BEGIN INSERT INTO docs VALUES (new.a); END;
-        PRAGMA writable_schema=OFF;
-        COMMIT;
-        """;
+    private const string Dump =
+        """
+            PRAGMA foreign_keys=OFF;
+            BEGIN TRANSACTION;
+            CREATE TABLE plain(a);
+            INSERT INTO plain VALUES('x');
+            PRAGMA writable_schema=ON;
+            INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','docs','docs',0,
+            """
+        + """
+            'CREATE VIRTUAL TABLE docs USING fts5(body, tokenize=''porter'')');
+            $SHADOWS$
+            CREATE TRIGGER r AFTER INSERT ON plain BEGIN INSERT INTO docs VALUES (new.a); END;
+            PRAGMA writable_schema=OFF;
+            COMMIT;
+            """;
 
     [Fact]
     public async Task A_full_text_index_is_restored_with_its_content()
@@ -72,43 +76,56 @@ public sealed class ShellDumpTests
 
     [Theory]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE y USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE y "
+            + "USING fts5(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING dbstat')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x "
+            + "USING dbstat')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL "
+            + "TABLE x USING')"
     )]
     [InlineData(
         "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE TABLE x(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING fts5(a); DROP TABLE t')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x "
+            + "USING fts5(a); DROP TABLE t')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','t','t',0,'CREATE VIRTUAL TABLE t USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','t','t',0,'CREATE VIRTUAL TABLE t "
+            + "USING fts5(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','_graft_x','_graft_x',0,'CREATE VIRTUAL TABLE _graft_x USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','_graft_x','_graft_x',0,'CREATE "
+            + "VIRTUAL TABLE _graft_x USING fts5(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',2,'CREATE VIRTUAL TABLE x USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',2,'CREATE VIRTUAL TABLE x "
+            + "USING fts5(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING fts5(a)'); CREATE TABLE x(a)"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x "
+            + "USING fts5(a)'); CREATE TABLE x(a)"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING fts4(a)'); CREATE TABLE 'x_stat'(id INTEGER PRIMARY KEY, value BLOB); INSERT INTO x_stat VALUES(2, 8)"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x "
+            + "USING fts4(a)'); CREATE TABLE 'x_stat'(id INTEGER PRIMARY KEY, value BLOB); "
+            + "INSERT INTO x_stat VALUES(2, 8)"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','main','main',0,'CREATE VIRTUAL TABLE main.x USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','main','main',0,'CREATE VIRTUAL "
+            + "TABLE main.x USING fts5(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,' CREATE VIRTUAL TABLE x USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,' CREATE VIRTUAL TABLE "
+            + "x USING fts5(a)')"
     )]
     [InlineData(
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','X','X',0,'CREATE VIRTUAL TABLE x USING fts5(a)')"
+        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','X','X',0,'CREATE VIRTUAL TABLE x "
+            + "USING fts5(a)')"
     )]
     [InlineData("UPDATE sqlite_schema SET sql='damage'")]
     [InlineData("DELETE FROM sqlite_schema")]
@@ -137,7 +154,8 @@ public sealed class ShellDumpTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         const string Row =
-            "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING fts5(a)')";
+            "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL "
+            + "TABLE x USING fts5(a)')";
         Assert.Null(
             (
                 await database.ExecuteAsync(
@@ -153,7 +171,8 @@ public sealed class ShellDumpTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         const string Row =
-            "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE x USING fts5(a)')";
+            "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL "
+            + "TABLE x USING fts5(a)')";
         Assert.Null(
             (
                 await database.ExecuteAsync(
@@ -194,7 +213,8 @@ public sealed class ShellDumpTests
             lines.AddRange(
                 rows.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                     .Select(row =>
-                        $"INSERT INTO {table} VALUES({System.Text.Encoding.UTF8.GetString(Convert.FromHexString(row.Trim('\'')))});"
+                        $"INSERT INTO {table} "
+                        + $"VALUES({System.Text.Encoding.UTF8.GetString(Convert.FromHexString(row.Trim('\'')))});"
                     )
             );
         }

@@ -106,14 +106,16 @@ public sealed class SnapshotTests
     {
         await using TestDatabase first = await TestDatabase.OpenAsync();
         SqlAnswer made = await first.ExecuteAsync(
-            "CREATE TABLE t(id INTEGER PRIMARY KEY, b); CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('hello world')"
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, b); CREATE VIRTUAL TABLE f USING fts5(x); "
+                + "INSERT INTO f VALUES ('hello world')"
         );
         Assert.Equal(
             ["changed 0 last 0", "changed 1 last 10", "changed 1 last 1"],
             made.Results.Select(TestDatabase.Text)
         );
         await first.ExecuteAsync(
-            "INSERT INTO t(b) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 2000) SELECT randomblob(600) FROM c"
+            "INSERT INTO t(b) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 2000) SELECT "
+                + "randomblob(600) FROM c"
         );
         using var backup = new MemoryStream();
         await first.Machine.BackupAsync(backup, vacuum: true, TestContext.Current.CancellationToken);
@@ -137,7 +139,7 @@ public sealed class SnapshotTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         Assert.Contains(
-            "isn't a database",
+            "not a SQLite database",
             (await LoadAsync(database, "CREATE TABLE x(a);"u8.ToArray())).Refusal!.Message,
             StringComparison.Ordinal
         );
@@ -147,7 +149,11 @@ public sealed class SnapshotTests
         await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
         byte[] damaged = backup.ToArray();
         damaged.AsSpan(4096).Fill(0xAB);
-        Assert.Contains("damaged", (await LoadAsync(database, damaged)).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "the database is corrupt",
+            (await LoadAsync(database, damaged)).Refusal!.Message,
+            StringComparison.Ordinal
+        );
         byte[] hash = SHA256.HashData(damaged);
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(
             Upload.EncodeBegin(new Upload(hash, 10, 5)),
@@ -156,7 +162,7 @@ public sealed class SnapshotTests
         );
         await database.CommitAsync();
         Assert.Contains(
-            "a piece is missing at byte 0",
+            "missing a chunk at byte 0",
             SqlWire.DecodeAnswer(answers[2]).Refusal!.Message,
             StringComparison.Ordinal
         );
@@ -168,7 +174,7 @@ public sealed class SnapshotTests
         );
         await database.CommitAsync();
         Assert.Contains(
-            "no load of this name",
+            "the upload is not in progress",
             SqlWire.DecodeAnswer(answers[1]).Refusal!.Message,
             StringComparison.Ordinal
         );
@@ -190,7 +196,7 @@ public sealed class SnapshotTests
 
         // The upload has expired: the third entry after its start is more than two seconds later.
         Assert.Contains(
-            "no load of this name",
+            "the upload is not in progress",
             SqlWire.DecodeAnswer(answers[3]).Refusal!.Message,
             StringComparison.Ordinal
         );
@@ -232,7 +238,8 @@ public sealed class SnapshotTests
     {
         await using TestDatabase source = await TestDatabase.OpenAsync();
         await source.ExecuteAsync(
-            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) INSERT INTO t SELECT hex(zeroblob(50)) FROM n; CREATE INDEX i ON t(a)"
+            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) "
+                + "INSERT INTO t SELECT hex(zeroblob(50)) FROM n; CREATE INDEX i ON t(a)"
         );
         using var backup = new MemoryStream();
         await source.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);

@@ -11,23 +11,26 @@ public sealed class SqlDumpTests
         SqlAnswer made = await first.ExecuteAsync(
             """
             CREATE TABLE plain(id INTEGER PRIMARY KEY, v);
-            INSERT INTO plain(v) VALUES (NULL), (-9223372036854775807 - 1), (0.1), (1e300), (3.0), (9e999), (-9e999), ('it''s "so"' || char(10) || 'é'), (x'00ff'), (''), (x'');
-            INSERT INTO plain(v) VALUES ('a' || char(0) || 'b'), (CAST(x'ff41' AS TEXT));
-            CREATE TABLE "hidden ""row"" ids"(a, "order" TEXT DEFAULT 'x');
-            INSERT INTO "hidden ""row"" ids"(rowid, a) VALUES (7, 1), (9, 2);
-            CREATE TABLE keyed(a TEXT, b, PRIMARY KEY (b, a)) WITHOUT ROWID;
-            INSERT INTO keyed VALUES ('x', 2), ('y', 1);
-            CREATE TABLE downward(id INTEGER PRIMARY KEY DESC, a);
-            INSERT INTO downward VALUES (5, 'five'), (4, 'four');
-            CREATE TABLE computed(a, b AS (a + 1) STORED, c AS (a + 2), d);
-            INSERT INTO computed(a, d) VALUES (1, 2);
-            CREATE TABLE counted(id INTEGER PRIMARY KEY AUTOINCREMENT, a REFERENCES plain(id));
-            INSERT INTO counted(a) VALUES (1), (2);
-            DELETE FROM counted WHERE id = 2;
-            CREATE INDEX by_v ON plain(v);
-            CREATE VIEW seen AS SELECT a FROM counted;
-            CREATE TRIGGER copies AFTER INSERT ON keyed BEGIN INSERT INTO counted(a) VALUES (1); END;
+            INSERT INTO plain(v) VALUES (NULL), (-9223372036854775807 - 1), (0.1), (1e300), (3.0), (9e999),
             """
+                + """
+                 (-9e999), ('it''s "so"' || char(10) || 'é'), (x'00ff'), (''), (x'');
+                INSERT INTO plain(v) VALUES ('a' || char(0) || 'b'), (CAST(x'ff41' AS TEXT));
+                CREATE TABLE "hidden ""row"" ids"(a, "order" TEXT DEFAULT 'x');
+                INSERT INTO "hidden ""row"" ids"(rowid, a) VALUES (7, 1), (9, 2);
+                CREATE TABLE keyed(a TEXT, b, PRIMARY KEY (b, a)) WITHOUT ROWID;
+                INSERT INTO keyed VALUES ('x', 2), ('y', 1);
+                CREATE TABLE downward(id INTEGER PRIMARY KEY DESC, a);
+                INSERT INTO downward VALUES (5, 'five'), (4, 'four');
+                CREATE TABLE computed(a, b AS (a + 1) STORED, c AS (a + 2), d);
+                INSERT INTO computed(a, d) VALUES (1, 2);
+                CREATE TABLE counted(id INTEGER PRIMARY KEY AUTOINCREMENT, a REFERENCES plain(id));
+                INSERT INTO counted(a) VALUES (1), (2);
+                DELETE FROM counted WHERE id = 2;
+                CREATE INDEX by_v ON plain(v);
+                CREATE VIEW seen AS SELECT a FROM counted;
+                CREATE TRIGGER copies AFTER INSERT ON keyed BEGIN INSERT INTO counted(a) VALUES (1); END;
+                """
         );
         Assert.Null(made.FirstFailure);
         await using TestDatabase second = await TestDatabase.OpenAsync();
@@ -82,7 +85,7 @@ public sealed class SqlDumpTests
         string text = await DumpAsync(database);
 
         Assert.Contains("INSERT INTO \"t\"(rowid,\"a\") VALUES(1,5);\n", text, StringComparison.Ordinal);
-        Assert.Contains("\n-- left out: f is a full-text index that keeps no texts", text, StringComparison.Ordinal);
+        Assert.Contains("\n-- left out: f is a contentless full-text index", text, StringComparison.Ordinal);
         Assert.Equal(
             ["state-0000000000000001.db"],
             Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName)
@@ -129,7 +132,8 @@ public sealed class SqlDumpTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE TABLE a(x PRIMARY KEY) WITHOUT ROWID; CREATE TABLE b(x); CREATE INDEX of_a ON a(x); CREATE INDEX of_b ON b(x); INSERT INTO a VALUES (1); INSERT INTO b VALUES (2)"
+            "CREATE TABLE a(x PRIMARY KEY) WITHOUT ROWID; CREATE TABLE b(x); CREATE INDEX of_a ON a(x); "
+                + "CREATE INDEX of_b ON b(x); INSERT INTO a VALUES (1); INSERT INTO b VALUES (2)"
         );
 
         string text = await DumpAsync(database, "A");

@@ -21,8 +21,8 @@ public sealed class SqlWireFuzzTests
                 _ = SqlCommandCodec.StandsAlone(bytes);
                 if (SqlCommandCodec.Decode(bytes) is { } request)
                 {
-                    // Different encodings can decode to the same request (SQL repeated in full, a name that is not UTF-8), so
-                    // compare the re-encoded form.
+                    // Different encodings can decode to the same request (SQL repeated in full, a name that is not
+                    // UTF-8), so compare the re-encoded form.
                     byte[] again = SqlWire.Encode(request);
                     Assert.Equal(again, SqlWire.Encode(SqlCommandCodec.Decode(again)!));
                 }

@@ -4,7 +4,8 @@ namespace Graft.Sqlite.Tests;
 public sealed class SqliteDialectTests
 {
     private const string Documents =
-        "CREATE VIRTUAL TABLE docs USING fts5(title, body); INSERT INTO docs VALUES ('one', 'the sea is calm'), ('two', 'a sea of sand'); CREATE TABLE note(a TEXT, found); INSERT INTO note VALUES ('x', 1)";
+        "CREATE VIRTUAL TABLE docs USING fts5(title, body); INSERT INTO docs VALUES ('one', 'the sea is calm'), "
+        + "('two', 'a sea of sand'); CREATE TABLE note(a TEXT, found); INSERT INTO note VALUES ('x', 1)";
 
     private static readonly string[] Settings =
     [
@@ -23,12 +24,15 @@ public sealed class SqliteDialectTests
     {
         string[] answers = await Agreement.OfAsync(
             Documents,
-            "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line, snippet(docs, 1, '<', '>', '…', 2) AS piece, bm25(docs) < 0 AS ranked FROM docs WHERE docs MATCH 'sea' ORDER BY rowid",
+            "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line, snippet(docs, 1, '<', '>', '…', 2) AS "
+                + "piece, bm25(docs) < 0 AS ranked FROM docs WHERE docs MATCH 'sea' ORDER BY rowid",
             "SELECT * FROM hits",
-            "CREATE TRIGGER find AFTER INSERT ON note BEGIN UPDATE note SET found=(SELECT highlight(docs, 1, '*', '*') FROM docs WHERE docs MATCH new.a) WHERE rowid=new.rowid; END",
+            "CREATE TRIGGER find AFTER INSERT ON note BEGIN UPDATE note SET found=(SELECT highlight(docs, 1, '*', "
+                + "'*') FROM docs WHERE docs MATCH new.a) WHERE rowid=new.rowid; END",
             "INSERT INTO note(a) VALUES ('sand')",
             "SELECT found FROM note WHERE a='sand'",
-            "CREATE VIRTUAL TABLE old USING fts4(body); INSERT INTO old VALUES ('the sea'); CREATE VIEW places AS SELECT offsets(old), snippet(old, '[', ']'), length(matchinfo(old)) FROM old WHERE old MATCH 'sea'",
+            "CREATE VIRTUAL TABLE old USING fts4(body); INSERT INTO old VALUES ('the sea'); CREATE VIEW places AS "
+                + "SELECT offsets(old), snippet(old, '[', ']'), length(matchinfo(old)) FROM old WHERE old MATCH 'sea'",
             "SELECT * FROM places"
         );
         Assert.Equal("'the [sea] is calm'|'the <sea>…'|1\n'a [sea] of sand'|'a <sea>…'|1", answers[2]);
@@ -41,7 +45,8 @@ public sealed class SqliteDialectTests
     {
         string[] answers = await Agreement.OfAsync(
             Documents,
-            "CREATE VIEW shape AS SELECT m.name AS t, i.name AS c FROM sqlite_master m, pragma_table_info(m.name) i WHERE m.name='note'",
+            "CREATE VIEW shape AS SELECT m.name AS t, i.name AS c FROM sqlite_master m, pragma_table_info(m.name) i "
+                + "WHERE m.name='note'",
             "SELECT * FROM shape"
         );
         Assert.Equal("'note'|'a'\n'note'|'found'", answers[2]);
@@ -53,7 +58,8 @@ public sealed class SqliteDialectTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(Documents);
         await database.ExecuteAsync(
-            "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line FROM docs WHERE docs MATCH 'calm'; CREATE VIEW shape AS SELECT name FROM pragma_table_info('note')"
+            "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line FROM docs WHERE docs MATCH 'calm'; "
+                + "CREATE VIEW shape AS SELECT name FROM pragma_table_info('note')"
         );
         Assert.Equal("'the sea is [calm]'", await database.RowsAsync("SELECT line FROM hits"));
         Assert.Equal("'a'\n'found'", await database.RowsAsync("SELECT name FROM shape"));
@@ -68,7 +74,8 @@ public sealed class SqliteDialectTests
             "CREATE TABLE t(a); CREATE VIRTUAL TABLE old USING fts4(body); INSERT INTO old VALUES ('sea')"
         );
         await database.ExecuteAsync(
-            "CREATE VIEW v AS SELECT optimize(old) FROM old; CREATE TABLE u(a); CREATE TRIGGER r AFTER INSERT ON u BEGIN INSERT INTO t SELECT optimize(old) FROM old; END"
+            "CREATE VIEW v AS SELECT optimize(old) FROM old; CREATE TABLE u(a); "
+                + "CREATE TRIGGER r AFTER INSERT ON u BEGIN INSERT INTO t SELECT optimize(old) FROM old; END"
         );
 
         Assert.Contains(
@@ -171,7 +178,8 @@ public sealed class SqliteDialectTests
     public async Task Legacy_alter_table_holds_for_the_rest_of_the_request()
     {
         const string Schema =
-            "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(a REFERENCES a(id)); CREATE VIEW v AS SELECT id FROM a";
+            "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(a REFERENCES a(id)); "
+            + "CREATE VIEW v AS SELECT id FROM a";
         const string Renamed = "SELECT sql FROM sqlite_master WHERE name='v'";
         string[] answers = await Agreement.OfAsync(
             [
@@ -195,7 +203,8 @@ public sealed class SqliteDialectTests
         const string Rows = "SELECT a, b FROM t WHERE a > 10 AND b < 3 LIMIT 5";
         const string Count = "SELECT count(*) FROM sqlite_master WHERE name='sqlite_stat1'";
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(a, b); CREATE INDEX i ON t(a); CREATE INDEX j ON t(b); WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 200) INSERT INTO t SELECT i*7%200, i%4 FROM n",
+            "CREATE TABLE t(a, b); CREATE INDEX i ON t(a); CREATE INDEX j ON t(b); WITH n(i) AS (SELECT 1 UNION ALL "
+                + "SELECT i+1 FROM n WHERE i < 200) INSERT INTO t SELECT i*7%200, i%4 FROM n",
             "ANALYZE",
             Rows,
             Count,
@@ -216,7 +225,7 @@ public sealed class SqliteDialectTests
             }
         );
         Assert.Equal(
-            Refusals.Statistics,
+            ReleasedSqlErrors.First.DropStatistics,
             (await old.ExecuteAsync("CREATE TABLE t(a); ANALYZE; DROP TABLE sqlite_stat1")).FirstFailure?.Message
         );
     }

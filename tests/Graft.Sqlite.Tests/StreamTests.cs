@@ -34,7 +34,7 @@ public sealed class StreamTests
 
     [Theory]
     [InlineData(20_000, int.MaxValue, "the query has more than 20000 rows")]
-    [InlineData(int.MaxValue, 500_000, "the answer would be longer than 500000 bytes")]
+    [InlineData(int.MaxValue, 500_000, "the result would exceed 500000 bytes")]
     public async Task LimitsHoldForAllPiecesTogetherAsync(int rowsMax, int bytesMax, string refusal)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

@@ -187,21 +187,21 @@ public sealed class TimeZoneTests
         Assert.Equal(ChangesSince2025(SqlTimeZone.Find(name)), ChangesSince2025(SqlTimeZone.Find(rule)));
 
     [Theory]
-    [InlineData("Berlin", "there is no time zone 'Berlin'; did you mean Europe/Berlin?")]
+    [InlineData("Berlin", "unknown time zone 'Berlin'; did you mean Europe/Berlin?")]
     [InlineData("new york", "did you mean America/New_York?")]
-    [InlineData("Mars", "expected a name such as Europe/Berlin, a distance from UTC such as +05:30, or a rule")]
-    [InlineData("", "there is no time zone ''")]
-    [InlineData("Europe", "there is no time zone 'Europe'")]
-    [InlineData("../../../etc/passwd", "there is no time zone")]
+    [InlineData("Mars", "expected a name such as Europe/Berlin, a UTC offset such as +05:30, or a POSIX TZ rule")]
+    [InlineData("", "unknown time zone ''")]
+    [InlineData("Europe", "unknown time zone 'Europe'")]
+    [InlineData("../../../etc/passwd", "unknown time zone")]
     [InlineData("+5", "expected an abbreviation of at least three letters, such as CET, or <+03>, found '+5'")]
     [InlineData("+25:00", "expected an abbreviation")]
     [InlineData("CET-1CEST", "such as ,M3.5.0 for the last Sunday of March, found the end")]
-    [InlineData("CET-1CEST,M3.5.0", "expected when summer time ends")]
+    [InlineData("CET-1CEST,M3.5.0", "expected the end of daylight saving time")]
     [InlineData("CET-1CEST,M13.5.0,M10.5.0", "for the last Sunday of March, found 'M13.5.0,M10.5.0'")]
-    [InlineData("CET-1CEST,M3.5.0/200,M10.5.0", "expected a time of the day, such as /3, found '200,M10.5.0'")]
-    [InlineData("CET-1CEST,M3.5.0,M10.5.0/3x", "expected the end, found 'x'")]
+    [InlineData("CET-1CEST,M3.5.0/200,M10.5.0", "expected a time of day, such as /3, found '200,M10.5.0'")]
+    [InlineData("CET-1CEST,M3.5.0,M10.5.0/3x", "expected the end of the rule, found 'x'")]
     [InlineData("<+03-3", "expected an abbreviation")]
-    [InlineData("CET-25", "expected how far UTC is ahead")]
+    [InlineData("CET-25", "expected the offset in hours west of UTC")]
     public void An_invalid_time_zone_is_rejected_with_an_explanation(string text, string why)
     {
         ArgumentException refused = Assert.Throws<ArgumentException>(() => SqlTimeZone.Find(text));

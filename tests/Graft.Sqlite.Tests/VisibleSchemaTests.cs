@@ -104,7 +104,8 @@ public sealed class VisibleSchemaTests
     {
         TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync(
-            "CREATE TABLE orders(id INTEGER PRIMARY KEY, sum); CREATE TABLE log(note); INSERT INTO log VALUES('sqlite_master'); CREATE VIEW paid AS SELECT sum FROM orders WHERE sum > 0"
+            "CREATE TABLE orders(id INTEGER PRIMARY KEY, sum); CREATE TABLE log(note); INSERT INTO log "
+                + "VALUES('sqlite_master'); CREATE VIEW paid AS SELECT sum FROM orders WHERE sum > 0"
         );
         return database;
     }

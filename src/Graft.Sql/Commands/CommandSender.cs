@@ -94,12 +94,12 @@ internal sealed record CommandSender(SenderKind Kind, string User, string Creden
         {
             return accounts.Accounts.IsEmpty
                 ? null
-                : "the write was sent without a login, but the cluster now has users; log in and send it again";
+                : "authentication required: the write was sent without credentials, but the cluster now has users";
         }
 
         if (!accounts.Accounts.TryGetValue(User, out Account? account))
         {
-            return $"there is no user {User} any more";
+            return $"user {User} no longer exists";
         }
 
         if (Kind == SenderKind.Token && accounts.Tokens.GetValueOrDefault(CredentialId)?.User != User)

@@ -278,6 +278,8 @@ public static class SqlWire
                 SqlCommandKind.Transaction => DescribeTransaction(body),
                 SqlCommandKind.As when SqlCommandCodec.ReadOwnKind(command, out body) == SqlCommandKind.Transaction =>
                     DescribeTransaction(body) + (includeUser ? " (as an account)" : ""),
+                SqlCommandKind.As when CommandParts.Are(SqlCommandCodec.ReadOwnKind(command, out _)) =>
+                    "part of a multi-part request" + (includeUser ? " (as an account)" : ""),
                 SqlCommandKind.LoadBegin => "begin upload of a database or SQL script",
                 SqlCommandKind.LoadPiece => "upload chunk",
                 SqlCommandKind.LoadRun => "run uploaded SQL script",

@@ -172,7 +172,7 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
             .Read.Concat(opened.Written)
             .Concat(within)
             .Any(table => table != "sqlite_sequence" && !May(TableAccess.Read, table))
-            ? RequireReadAll("EXPLAIN of a statement that uses other tables by a view, a trigger or a foreign key")
+            ? RequireReadAll(Errors.IndirectExplain)
             : null;
     }
 
@@ -240,5 +240,5 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         words.Has(table) || (table == OwnNames.Schema && words.Has("sqlite_schema"));
 
     // If a query writes, report the write instead of the missing permission: more permissions would not help.
-    private string Refuse(string table) => _changes ? Refusals.ReadOnly : Lacks(TableAccess.Read, table);
+    private string Refuse(string table) => _changes ? QueryErrors.ReadOnly : Lacks(TableAccess.Read, table);
 }

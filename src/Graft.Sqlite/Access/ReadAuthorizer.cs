@@ -81,7 +81,7 @@ internal sealed class ReadAuthorizer
         switch (action)
         {
             case AuthorizerAction.Attach or AuthorizerAction.Detach:
-                return Refuse(Refusals.Attach);
+                return Refuse(SqlErrors.Standard.AttachNotAllowed);
             case AuthorizerAction.Pragma:
                 Traits |= OwnNames.Is(first, "table_list"u8) ? StatementTraits.ListsTables : StatementTraits.None;
                 if (Pragmas.DescribesInternal(first, second))
@@ -95,7 +95,7 @@ internal sealed class ReadAuthorizer
                 SawCheck |= OwnNames.Is(first, "integrity_check"u8) || OwnNames.Is(first, "quick_check"u8);
                 if (!second.IsEmpty && OwnNames.Is(first, "recursive_triggers"u8))
                 {
-                    return Refuse(Refusals.RecursiveTriggersAlone);
+                    return Refuse(SqlErrors.Standard.RecursiveTriggersPragmaAlone);
                 }
 
                 // Many clients send foreign_keys=ON when they connect. In a query, the pragma never changes the
@@ -109,8 +109,8 @@ internal sealed class ReadAuthorizer
                     ? Verdict.Allow
                     : Refuse(
                         Pragmas.IsForWrites(first, !second.IsEmpty)
-                            ? Refusals.ReadOnly
-                            : Refusals.Pragma(Encoding.UTF8.GetString(first))
+                            ? QueryErrors.ReadOnly
+                            : SqlErrors.Standard.PragmaNotAllowed(Encoding.UTF8.GetString(first))
                     );
             case AuthorizerAction.Transaction or AuthorizerAction.Savepoint:
                 return Refuse(
@@ -118,20 +118,20 @@ internal sealed class ReadAuthorizer
                         + "remove BEGIN, COMMIT, ROLLBACK and SAVEPOINT"
                 );
             case AuthorizerAction.Function:
-                return Modules.WhyNotCall(second) is { } reason ? Refuse(reason) : Verdict.Allow;
+                return Modules.WhyNotCall(second, SqlErrors.Standard) is { } reason ? Refuse(reason) : Verdict.Allow;
             case AuthorizerAction.Read
             or AuthorizerAction.Insert
             or AuthorizerAction.Update
             or AuthorizerAction.Delete when OwnNames.IsOurs(first) || OwnNames.Is(first, "sqlite_dbpage"u8):
-                return Refuse(Refusals.Own);
+                return Refuse(SqlErrors.Standard.ReservedName);
             case AuthorizerAction.Read
                 when ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(first))):
-                return Refuse(Refusals.Own);
+                return Refuse(SqlErrors.Standard.ReservedName);
             case AuthorizerAction.CreateTempIndex
             or AuthorizerAction.CreateTempTable
             or AuthorizerAction.CreateTempTrigger
             or AuthorizerAction.CreateTempView:
-                return Refuse(Refusals.Temporary);
+                return Refuse(SqlErrors.Standard.TemporaryObject);
             default:
                 return Verdict.Allow;
         }

@@ -8,10 +8,11 @@ namespace Graft.Sqlite;
 /// <param name="connection">
 /// The connection, which must have <see cref="SchemaTable"/> registered if internal tables are hidden.
 /// </param>
+/// <param name="errors">The wording of errors.</param>
 /// <param name="hidesOwnTables">
 /// Whether statements that list all tables omit Graft's internal ones (<see cref="VisibleSchema"/>).
 /// </param>
-internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTables)
+internal sealed class StatementGate(SqliteConnection connection, SqlErrors errors, bool hidesOwnTables)
 {
     /// <summary>
     /// The reason the last statement was rejected although SQLite compiled it; null if there was no rejection.
@@ -106,9 +107,9 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
         }
 
         Refusal = opened!.HasOwn
-            ? Refusals.Own
+            ? errors.ReservedName
             : rights?.AuthorizeOpened(opened, sql)
-                ?? (mayCopySchema && opened.ReadsRootPages ? Refusals.SchemaCopied : null);
+                ?? (mayCopySchema && opened.ReadsRootPages ? errors.SchemaCopy : null);
         return Refusal is null ? ResultCode.Ok : ResultCode.Authorization;
     }
 
@@ -125,7 +126,7 @@ internal sealed class StatementGate(SqliteConnection connection, bool hidesOwnTa
         }
 
         Refusal = opened!.HasOwn
-            ? Refusals.Own
+            ? errors.ReservedName
             : rights.AuthorizeOpened(opened, sql) ?? rights.AuthorizeExplain(opened);
         return Refusal is null ? ResultCode.Ok : ResultCode.Authorization;
     }

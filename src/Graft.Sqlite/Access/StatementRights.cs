@@ -16,6 +16,9 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
 
     protected bool IsQuery => isQuery;
 
+    /// <summary>The wording of errors. <see cref="WriteAuthorizer"/> sets it to that of its rule set.</summary>
+    internal SqlErrors Errors { get; set; } = SqlErrors.Standard;
+
     /// <summary>Called before an SQL text is prepared.</summary>
     internal virtual void BeginText(ReadOnlySpan<byte> sql) { }
 
@@ -36,7 +39,7 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
     {
         if (account is null)
         {
-            return $"there is no user {name} any more";
+            return Errors.UserRemoved(name);
         }
 
         if (isRunning && action != AuthorizerAction.Pragma)
@@ -74,10 +77,7 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
     internal bool MayWrite(string table) => May(TableAccess.Write, table);
 
     /// <summary>Returns the error message for an account that may not change the schema.</summary>
-    internal string SchemaChangeError() =>
-        isQuery
-            ? Refusals.ReadOnly
-            : $"{name} lacks the permissions read and write for all tables, which a change of the schema takes";
+    internal string SchemaChangeError() => isQuery ? QueryErrors.ReadOnly : Errors.SchemaChangeDenied(name);
 
     protected abstract string? AuthorizeRead(
         ReadOnlySpan<byte> table,
@@ -97,9 +97,7 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
     /// that permission.
     /// </summary>
     protected string? RequireReadAll(string operation) =>
-        _rights.Everywhere.HasFlag(TableAccess.Read)
-            ? null
-            : $"{name} lacks the permission read, which {operation} takes";
+        _rights.Everywhere.HasFlag(TableAccess.Read) ? null : Errors.ReadDenied(name, operation);
 
     // An account may see the structure of any table that it may read. Full-text indexes query data_version internally.
     // Clients read settings when they connect, and settings reveal no rows.

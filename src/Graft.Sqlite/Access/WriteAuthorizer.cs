@@ -45,7 +45,15 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     internal bool IsInteractive { get; set; }
 
     /// <summary>The sender's permissions; null if unrestricted.</summary>
-    internal StatementRights? Rights { get; set; }
+    internal StatementRights? Rights
+    {
+        get;
+        set
+        {
+            field = value;
+            value?.Errors = Errors;
+        }
+    }
 
     /// <summary>
     /// Views that read an internal table. The inner statements of a full-text index could use such a view as their
@@ -58,6 +66,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
     /// <summary>The reason the last statement was rejected; null if there was no rejection.</summary>
     internal string? Refusal { get; set; }
+
+    private SqlErrors Errors => SqlErrors.For(rules);
 
     /// <summary>The cost of compiling the triggers that the statement fires.</summary>
     internal SqlCost Triggers { get; private set; }
@@ -209,16 +219,16 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 return AuthorizeSchemaChange(AuthorizerAction.AlterTable, "main"u8, _altered, default);
             case AuthorizerAction.Function when OwnNames.Is(second, "graft_id"u8):
                 Traits |= StatementTraits.AsksForIds;
-                return IsInteractive ? Verdict.Allow : Refuse(Refusals.OwnFunction);
+                return IsInteractive ? Verdict.Allow : Refuse(Errors.ReservedFunction);
             case AuthorizerAction.Function when rules.KeepsLocalesInIndexes && OwnNames.Is(second, "fts5_locale"u8):
                 Traits |= StatementTraits.MarksLocale;
                 return Traits.HasFlag(StatementTraits.InsertsFullText) && within.IsEmpty
                     ? Verdict.Allow
-                    : Refuse(Refusals.Locale);
+                    : Refuse(Errors.LocaleNotAllowed);
             case AuthorizerAction.Function:
                 return
                     (
-                        Modules.WhyNotCall(second)
+                        Modules.WhyNotCall(second, Errors)
                         ?? (
                             rules.TrustsSchema && _costs.IsViewOrTrigger(within)
                                 ? SchemaFunctions.WhyNotCall(second)
@@ -239,9 +249,9 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             case AuthorizerAction.Pragma:
                 return AuthorizePragma(first, second, database);
             case AuthorizerAction.Attach:
-                return IsVacuuming && first.IsEmpty ? Verdict.Allow : Refuse(Refusals.Attach);
+                return IsVacuuming && first.IsEmpty ? Verdict.Allow : Refuse(Errors.AttachNotAllowed);
             case AuthorizerAction.Detach:
-                return IsVacuuming ? Verdict.Allow : Refuse(Refusals.Attach);
+                return IsVacuuming ? Verdict.Allow : Refuse(Errors.AttachNotAllowed);
             case AuthorizerAction.Analyze:
                 Traits |= StatementTraits.WritesStatistics | StatementTraits.Analyzes | StatementTraits.ReadsAllRows;
                 return OwnNames.IsOurs(first) ? Verdict.Ignore : Verdict.Allow;
@@ -269,12 +279,12 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             || (ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(table))))
         )
         {
-            return Refuse(Refusals.Own);
+            return Refuse(Errors.ReservedName);
         }
 
         if (IsInner(table))
         {
-            return Refuse($"{Encoding.UTF8.GetString(table)} {Refusals.Inner}");
+            return Refuse(Errors.NodeLocalTable(Encoding.UTF8.GetString(table)));
         }
 
         RecordVirtual(table);
@@ -306,7 +316,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
             // SQLite counts violations before and after this pragma separately, and then cannot determine whether any
             // remain.
-            return _hasOpenForeignKeys ? Refuse(Refusals.DeferredTooLate) : Verdict.Allow;
+            return _hasOpenForeignKeys ? Refuse(Errors.DeferPragmaTooLate) : Verdict.Allow;
         }
 
         // Full-text indexes query data_version internally. A client's table-valued pragma names no database, and a
@@ -318,7 +328,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         return Pragmas.IsForWrites(name, !argument.IsEmpty)
             ? Verdict.Allow
-            : Refuse(Refusals.Pragma(Encoding.UTF8.GetString(name)));
+            : Refuse(Errors.PragmaNotAllowed(Encoding.UTF8.GetString(name)));
     }
 
     // ADD COLUMN with a CHECK, with a NOT NULL generated column, or on a STRICT table finishes by querying
@@ -342,7 +352,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         bool isOff = Pragmas.TurnsOffForeignKeys(name, argument);
         if (!isOff && !Pragmas.TurnsOnForeignKeys(name, argument))
         {
-            return Refuse(Refusals.ForeignKeysValue);
+            return Refuse(Errors.InvalidForeignKeysValue);
         }
 
         // The check at the end of the request would reveal referencing rows in tables that the account may not read.
@@ -355,18 +365,18 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         // SQLite counts violations only while foreign keys are enforced, so after a switch the count no longer shows
         // whether any remain.
-        return _hasOpenForeignKeys && !IsInteractive ? Refuse(Refusals.ForeignKeysTooLate) : Verdict.Allow;
+        return _hasOpenForeignKeys && !IsInteractive ? Refuse(Errors.ForeignKeysPragmaTooLate) : Verdict.Allow;
     }
 
     private Verdict AuthorizeSavepoint(ReadOnlySpan<byte> operation, ReadOnlySpan<byte> name)
     {
         if (!IsInteractive)
         {
-            return Refuse(Refusals.Savepoint);
+            return Refuse(Errors.SavepointNotAllowed);
         }
 
         Traits |= OwnNames.Is(operation, "ROLLBACK"u8) ? StatementTraits.RollsBackTo : StatementTraits.Savepoint;
-        return OwnNames.BeginsWith(name, "graft_"u8) ? Refuse(Refusals.OwnSavepoint) : Verdict.Allow;
+        return OwnNames.BeginsWith(name, "graft_"u8) ? Refuse(Errors.ReservedSavepoint) : Verdict.Allow;
     }
 
     // SQLite compiles an ignored pragma to nothing, so such a pragma returns no rows. Returns null if the pragma is not
@@ -410,12 +420,12 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     {
         if (OwnNames.IsOurs(table))
         {
-            return Refuse(Refusals.Own);
+            return Refuse(Errors.ReservedName);
         }
 
         if (IsShadowOfClient(table))
         {
-            return Refuse(Refusals.Shadow(Encoding.UTF8.GetString(table)));
+            return Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(table)));
         }
 
         if (!_isRunning && Blockers.Shadows.WhyNotWrite(table) is { } referenced)
@@ -485,22 +495,22 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             or AuthorizerAction.DropTempTable
             or AuthorizerAction.DropTempTrigger
             or AuthorizerAction.DropTempView:
-                return Refuse(Refusals.Temporary);
+                return Refuse(Errors.TemporaryObject);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
-                return IsShadowOfClient(second) ? Refuse(Refusals.Shadow(Encoding.UTF8.GetString(second)))
-                    : OwnNames.Is(first, "temp"u8) ? Refuse(Refusals.Temporary)
-                    : OwnNames.IsOurs(second) ? Refuse(Refusals.Own)
+                return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
+                    : OwnNames.Is(first, "temp"u8) ? Refuse(Errors.TemporaryObject)
+                    : OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
                     : Verdict.Allow;
             case AuthorizerAction.CreateTable when _isRunning && !_runningTraits.HasFlag(StatementTraits.ChangesSchema):
                 ImplicitlyCreated = NameText.Of(first);
                 break;
             case AuthorizerAction.DropTable when IsShadowOfClient(first):
-                return Refuse(Refusals.Shadow(Encoding.UTF8.GetString(first)));
+                return Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(first)));
             case AuthorizerAction.DropTable when OwnNames.IsStatistics(first) && !rules.DropsStatistics:
-                return Refuse(Refusals.Statistics);
+                return Refuse(Errors.DropStatistics);
             case AuthorizerAction.CreateVirtualTable when !Modules.IsAllowed(second):
-                return Refuse(Refusals.Module(Encoding.UTF8.GetString(second)));
+                return Refuse(Errors.ModuleNotAllowed(Encoding.UTF8.GetString(second)));
             case AuthorizerAction.CreateIndex:
                 Traits |= StatementTraits.ReadsAllRows;
                 break;
@@ -509,8 +519,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 break;
         }
 
-        return OwnNames.Is(database, "temp"u8) ? Refuse(Refusals.Temporary)
-            : OwnNames.IsOurs(first) || OwnNames.IsOurs(second) ? Refuse(Refusals.Own)
+        return OwnNames.Is(database, "temp"u8) ? Refuse(Errors.TemporaryObject)
+            : OwnNames.IsOurs(first) || OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
             : Verdict.Allow;
     }
 

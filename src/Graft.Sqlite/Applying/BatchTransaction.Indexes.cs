@@ -33,13 +33,13 @@ internal sealed partial class BatchTransaction
         _executor.ForgetCalls();
         if (exception.IsOfIndex)
         {
-            Refuse(entry, exception.Code, Refusals.CorruptIndex(exception.Message));
+            Refuse(entry, exception.Code, session.Errors.CorruptFullTextIndex(exception.Message));
             return;
         }
 
         if (IsOfSchema(exception))
         {
-            Refuse(entry, ResultCode.Error, Refusals.UncheckableSchema(exception.Message));
+            Refuse(entry, ResultCode.Error, SqlErrors.UncheckableSchema(exception.Message));
             return;
         }
 
@@ -53,7 +53,7 @@ internal sealed partial class BatchTransaction
         entry.NeedsIndexes |= corruption.HasBadIndexes;
         if (entry.SawCorruption)
         {
-            Refuse(entry, exception.Code, Refusals.Corrupt(entry.Unbuilt ?? exception.Message));
+            Refuse(entry, exception.Code, session.Errors.NotApplied(entry.Unbuilt ?? exception.Message));
         }
 
         entry.SawCorruption = true;

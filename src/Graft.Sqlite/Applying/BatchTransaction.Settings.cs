@@ -76,7 +76,7 @@ internal sealed partial class BatchTransaction
     private byte[] Renew(ReadOnlyMemory<byte> body)
     {
         Fingerprint next = SqlCommandCodec.ReadRenewal(body, out string inForce);
-        string? error = engineConfig.WhyNot(inForce, next);
+        string? error = engineConfig.WhyNot(inForce, next, session.Errors);
         if (error is not null)
         {
             return _executor.RefuseUnread(error);

@@ -81,7 +81,7 @@ internal sealed partial class BatchTransaction(
         {
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
             return kind == SqlCommandKind.Agree ? Agree(body)
-                : engineConfig.InForce is null ? _executor.RefuseUnread(Refusals.NotAgreed)
+                : engineConfig.InForce is null ? _executor.RefuseUnread(ReleasedSqlErrors.NoEngineYet)
                 : kind == SqlCommandKind.As
                     ? ApplyAs(SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner), inner, at)
                 : IsRequest(kind) ? ApplyRequest(kind, body, at, user: null)
@@ -190,9 +190,7 @@ internal sealed partial class BatchTransaction(
             answer =
                 IsRequest(kind) ? ApplyRequest(kind, body, at, user)
                 : CommandParts.Are(kind) ? ApplyPart(kind, body, at, user)
-                : _executor.RefuseUnread(
-                    $"{user} lacks the permissions read and write for all tables, which this takes"
-                );
+                : _executor.RefuseUnread(session.Errors.CommandDenied(user));
         }
         catch (SqlFormatException exception)
         {
@@ -300,7 +298,7 @@ internal sealed partial class BatchTransaction(
                 return ApplyAs(other, inner, at);
             }
 
-            return _executor.RefuseUnread("only statements and transactions may come in parts");
+            return _executor.RefuseUnread(session.Errors.InvalidMultipartCommand);
         }
         catch (SqlFormatException exception)
         {
@@ -310,7 +308,7 @@ internal sealed partial class BatchTransaction(
 
     // Each statement that rolls back the transaction restarts the batch. Without a limit, one request containing many
     // such statements would stall every node for hours.
-    private static void Skip(List<SkippedStatement> skipped, SkippedStatement lost) =>
+    private void Skip(List<SkippedStatement> skipped, SkippedStatement lost) =>
         skipped.Add(
             skipped.Count < LostTransactionsMax
                 ? lost
@@ -318,7 +316,7 @@ internal sealed partial class BatchTransaction(
                 {
                     Ordinal = SkippedStatement.Whole,
                     Code = ResultCode.Abort,
-                    Message = Refusals.TooManyRollbacks,
+                    Message = session.Errors.TooManyRollbacks,
                     FailsAlone = false,
                 }
         );
@@ -374,7 +372,7 @@ internal sealed partial class BatchTransaction(
         {
             if (entry.NeedsIndexes)
             {
-                entry.Unbuilt = IndexRepair.Rebuild(session.Connection, session.Rules);
+                entry.Unbuilt = IndexRepair.Rebuild(session.Connection, session.Rules, session.Errors);
             }
 
             return entry.Kind == SqlCommandKind.Transaction
@@ -444,7 +442,7 @@ internal sealed partial class BatchTransaction(
         }
         catch (SqliteException failed) when (ErrorClass.IsResult(failed.Code, session.Vfs.SawFailure))
         {
-            return _executor.RefuseUnread(Refusals.Vacuum(failed.Message));
+            return _executor.RefuseUnread(SqliteMessages.WithoutVacuumSchema(failed.Message));
         }
         finally
         {

@@ -50,7 +50,7 @@ internal sealed partial class EntryExecutor
         }
 
         return Refusal is null && rows.CountNew(moved) is { Count: > 0 } broken
-            ? MoreRows(broken.First().Value, broken.First().Key)
+            ? session.Errors.NewViolations(broken.First().Value, broken.First().Key)
             : null;
     }
 
@@ -98,7 +98,7 @@ internal sealed partial class EntryExecutor
                             ForeignKeyViolation.KeyOf(reference.Columns, row, table.KeyColumns),
                             ForeignKeyViolation.ValueOf(row, table.KeyColumns, reference.Count)
                         ),
-                        Missing(name, reference.Parent)
+                        session.Errors.MissingParentRows(name, reference.Parent)
                     );
                 });
             }

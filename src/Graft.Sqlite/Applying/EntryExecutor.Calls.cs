@@ -165,7 +165,7 @@ internal sealed partial class EntryExecutor
         else if (Refusal is null && _answer.IsOverLimit)
         {
             // The limit was exceeded by the error of a statement that rolled back the transaction.
-            Refuse(ResultCode.TooBig, Refusals.TooLong(_head.AnswerBytesMax));
+            Refuse(ResultCode.TooBig, session.Errors.ResultTooLarge(_head.AnswerBytesMax));
         }
 
         return Refusal is null
@@ -313,21 +313,21 @@ internal sealed partial class EntryExecutor
     {
         if (session.Hooks.SawLastRowId)
         {
-            Refuse(ResultCode.Constraint, Refusals.LastRowId);
+            Refuse(ResultCode.Constraint, session.Errors.MaximumRowId);
             return;
         }
 
         ValidateSchema();
         if (Refusal is null && _answer.IsOverLimit)
         {
-            Refuse(ResultCode.TooBig, Refusals.TooLong(_head.AnswerBytesMax));
+            Refuse(ResultCode.TooBig, session.Errors.ResultTooLarge(_head.AnswerBytesMax));
         }
     }
 
     private void ValidateCommit()
     {
         string? broken =
-            HasDeferredViolations() ? Refusals.ForeignKey
+            HasDeferredViolations() ? SqliteMessages.ForeignKey
             : _foreignKeys.RanWithout ? NewlyBrokenKeys()
             : null;
         if (broken is not null)
@@ -355,7 +355,7 @@ internal sealed partial class EntryExecutor
     {
         if (_head.ExpectsRowCounts)
         {
-            Fail(ResultCode.Error, Refusals.SavepointBesideCounts);
+            Fail(ResultCode.Error, session.Errors.SavepointWithRowCounts);
             return;
         }
 

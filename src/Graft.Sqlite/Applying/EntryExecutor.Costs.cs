@@ -22,9 +22,9 @@ internal sealed partial class EntryExecutor
         {
             Refuse(
                 ResultCode.Error,
-                cost.Depth >= SqlCost.Fatal.Depth ? Refusals.RowBesideFrom
-                    : cost.Depth >= SqlCost.DeepColumns.Depth ? Refusals.DeepColumns
-                    : Refusals.TooDeep
+                cost.Depth >= SqlCost.Fatal.Depth ? session.Errors.RowValueUpdateFrom
+                    : cost.Depth >= SqlCost.DeepColumns.Depth ? SqlErrors.GeneratedColumnsTooDeep
+                    : session.Errors.NestedTooDeeply
             );
             return false;
         }
@@ -48,7 +48,7 @@ internal sealed partial class EntryExecutor
         }
 
         _meter.Spend();
-        Refuse(ResultCode.Interrupt, Refusals.OverBudget(_head.StepBudget, session.Rules));
+        Refuse(ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
         return false;
     }
 
@@ -140,7 +140,7 @@ internal sealed partial class EntryExecutor
         int valueBytesMax = BytesOf(cost, level);
         if (valueBytesMax < EntryMeter.BytesAt(level))
         {
-            EndRefused(statement, ResultCode.TooBig, Refusals.TooManyLongValues(cost.Words, valueBytesMax));
+            EndRefused(statement, ResultCode.TooBig, session.Errors.ValuesTooLarge(cost.Words, valueBytesMax));
             return;
         }
 

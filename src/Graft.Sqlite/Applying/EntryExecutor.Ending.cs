@@ -45,10 +45,16 @@ internal sealed partial class EntryExecutor
     )
     {
         bool mayFailAlone = MayFailAlone(statement, traits);
-        (int code, string message) = Refusals.Instead(failed.Code, failed.Message, _authorizer.Refusal);
+        (int code, string message) = session.Errors.Translate(failed.Code, failed.Message, _authorizer.Refusal);
         message = ExplainTriggerDepth(WithoutCondition(code, message));
         statement.Reset();
-        (code, message) = ErrorClass.ResultOf(code, message, session.Vfs.SawFailure, session.Connection.Library);
+        (code, message) = ErrorClass.ResultOf(
+            code,
+            message,
+            session.Vfs.SawFailure,
+            session.Connection.Library,
+            session.Errors
+        );
 
         if (session.Connection.IsAutocommit)
         {
@@ -89,7 +95,7 @@ internal sealed partial class EntryExecutor
 
         if (!keepsChanges || !guarded || EndSingle(mark: null))
         {
-            Fail(code, message == "cannot VACUUM from within a transaction" ? Refusals.VacuumAmong : message);
+            Fail(code, message == "cannot VACUUM from within a transaction" ? session.Errors.VacuumNotAlone : message);
         }
     }
 
@@ -172,7 +178,7 @@ internal sealed partial class EntryExecutor
         {
             // The row with the maximum rowid was written between two statements, when a full-text index flushed pending
             // data.
-            Refuse(ResultCode.Constraint, Refusals.LastRowId);
+            Refuse(ResultCode.Constraint, session.Errors.MaximumRowId);
         }
         else if (_failed && IsAtomic)
         {
@@ -181,7 +187,7 @@ internal sealed partial class EntryExecutor
         }
         else if (_inTransaction)
         {
-            Refuse(ResultCode.Error, Refusals.LeftOpen(session.Rules));
+            Refuse(ResultCode.Error, session.Errors.BeginWithoutCommit);
         }
         else
         {
@@ -191,7 +197,7 @@ internal sealed partial class EntryExecutor
 
         if (Refusal is null && _answer.IsOverLimit)
         {
-            Refuse(ResultCode.TooBig, Refusals.TooLong(_head.AnswerBytesMax));
+            Refuse(ResultCode.TooBig, session.Errors.ResultTooLarge(_head.AnswerBytesMax));
         }
     }
 
@@ -199,23 +205,23 @@ internal sealed partial class EntryExecutor
     {
         if (session.Hooks.SawAutomerge)
         {
-            Refuse(ResultCode.Error, Refusals.Automerge);
+            Refuse(ResultCode.Error, session.Errors.Automerge);
         }
         else if (_traits.HasFlag(StatementTraits.ChangesSchema) && session.HasTooManyObjects())
         {
-            Refuse(ResultCode.Error, Refusals.TooManyObjects);
+            Refuse(ResultCode.Error, session.Errors.TooManyObjects);
         }
         else if (_traits.HasFlag(StatementTraits.ChangesSchema) && HasCostlyView())
         {
-            Refuse(ResultCode.Error, Refusals.CostlyView);
+            Refuse(ResultCode.Error, session.Errors.ViewTooExpensive);
         }
         else if (_traits.HasFlag(StatementTraits.Alters) && session.HasReservedNameConflict())
         {
-            Refuse(ResultCode.Authorization, $"{Refusals.Own}. Nothing of the request has taken effect");
+            Refuse(ResultCode.Authorization, session.Errors.NotApplied(session.Errors.ReservedName));
         }
         else if (_traits.HasFlag(StatementTraits.ChangesSchema) && session.FindKeyToOwnTable() is { } reason)
         {
-            Refuse(ResultCode.Authorization, $"{reason}. Nothing of the request has taken effect");
+            Refuse(ResultCode.Authorization, session.Errors.NotApplied(reason));
         }
     }
 
@@ -234,12 +240,18 @@ internal sealed partial class EntryExecutor
             session.Entry.Begin();
         }
 
-        Fail(ResultCode.ConstraintForeignKey, Refusals.ForeignKey);
+        Fail(ResultCode.ConstraintForeignKey, SqliteMessages.ForeignKey);
     }
 
     private void FailOrThrow(int code, string message)
     {
-        (code, message) = ErrorClass.ResultOf(code, message, session.Vfs.SawFailure, session.Connection.Library);
+        (code, message) = ErrorClass.ResultOf(
+            code,
+            message,
+            session.Vfs.SawFailure,
+            session.Connection.Library,
+            session.Errors
+        );
         Fail(code, message);
     }
 
@@ -255,7 +267,7 @@ internal sealed partial class EntryExecutor
         _answer.WriteMismatch(
             _item,
             ResultCode.Abort,
-            Encoding.UTF8.GetBytes(Refusals.OtherRowCount(mismatch)),
+            Encoding.UTF8.GetBytes(session.Errors.RowCountMismatch(mismatch)),
             mismatch
         );
     }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -30,7 +28,7 @@ internal sealed partial class EntryExecutor
 
         if (!session.EnforcesForeignKeys && !isOff && !session.Rules.AcceptsForeignKeysOn)
         {
-            Fail(ResultCode.Error, Refusals.ForeignKeysFixed);
+            Fail(ResultCode.Error, session.Errors.ForeignKeysDisabled);
             return;
         }
 
@@ -62,7 +60,7 @@ internal sealed partial class EntryExecutor
             if (_ordinal == 1)
             {
                 _answer.RollBack(start);
-                Fail(ResultCode.Authorization, Refusals.ForeignKeysAlone);
+                Fail(ResultCode.Authorization, session.Errors.ForeignKeysPragmaAlone);
             }
 
             return;
@@ -120,7 +118,7 @@ internal sealed partial class EntryExecutor
             { Key: { } description } worse
         )
         {
-            return MoreRows(worse.Value - before.GetValueOrDefault(description), description);
+            return session.Errors.NewViolations(worse.Value - before.GetValueOrDefault(description), description);
         }
 
         return null;
@@ -156,34 +154,25 @@ internal sealed partial class EntryExecutor
             {
                 string parent = NameText.Of(check.Bytes(2));
                 parents.Add(parent);
-                string description = Missing(table, parent);
+                string description = session.Errors.MissingParentRows(table, parent);
                 broken[description] = broken.GetValueOrDefault(description) + 1;
             });
         if (checkError is not null)
         {
             // The foreign key references columns that are not unique, so the key cannot be checked and the table cannot
             // be written.
-            broken[$"of {table} have a key that can't be checked ({checkError})"] = 1;
+            broken[session.Errors.UncheckableForeignKey(table, checkError)] = 1;
         }
         else if (skipsMissingTables && Refusal is null)
         {
             foreach (string parent in parents.Where(parent => !HasTable(parent)))
             {
-                broken.Remove(Missing(table, parent));
+                broken.Remove(session.Errors.MissingParentRows(table, parent));
             }
         }
 
         return checkError is null;
     }
-
-    private static string Missing(string table, string parent) =>
-        $"of {table} refer to rows of {parent} that aren't there";
-
-    private static string MoreRows(long count, string description) =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Refusals.ForeignKey}: with this request, {count} more rows {description}"
-        );
 
     // Reads rows for the check and charges the steps to the request. Returns SQLite's error message if the statement
     // fails; null on success or if the budget ran out.
@@ -208,7 +197,7 @@ internal sealed partial class EntryExecutor
         if (wasInterrupted || _meter.IsSpent)
         {
             _meter.Spend();
-            Refuse(ResultCode.Interrupt, Refusals.OverBudget(_head.StepBudget, session.Rules));
+            Refuse(ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
             return null;
         }
 

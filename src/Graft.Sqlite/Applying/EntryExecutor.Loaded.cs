@@ -29,11 +29,11 @@ internal sealed partial class EntryExecutor
             _answer.RollBack(start);
             if (sql.Length > session.Rules.SqlBytesMax)
             {
-                Fail(ResultCode.TooBig, Refusals.LongStatement(session.Rules.SqlBytesMax));
+                Fail(ResultCode.TooBig, session.Errors.StatementTooLong(session.Rules.SqlBytesMax));
             }
             else if (sql.Contains((byte)0))
             {
-                Fail(ResultCode.Error, Refusals.Zero);
+                Fail(ResultCode.Error, session.Errors.NulCharacter);
             }
             else
             {

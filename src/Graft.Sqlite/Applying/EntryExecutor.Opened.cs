@@ -3,7 +3,7 @@ namespace Graft.Sqlite;
 /// <summary><content>Checks that can reject a compiled statement.</content></summary>
 internal sealed partial class EntryExecutor
 {
-    private readonly StatementGate _gate = new(session.Connection, session.Rules.HidesOwnTables);
+    private readonly StatementGate _gate = new(session.Connection, session.Errors, session.Rules.HidesOwnTables);
 
     // Hide the step count from restricted accounts: rows that a view filters out take steps too.
     private long ReportedSteps => _authorizer.Rights is BytecodePermissionCheck ? 0 : _meter.Used;
@@ -16,7 +16,7 @@ internal sealed partial class EntryExecutor
     {
         if (traits == StatementTraits.Pragma && statement.Name(0).SequenceEqual("data_version"u8))
         {
-            return (ResultCode.Authorization, Refusals.Pragma("data_version"));
+            return (ResultCode.Authorization, session.Errors.PragmaNotAllowed("data_version"));
         }
 
         if (
@@ -25,7 +25,7 @@ internal sealed partial class EntryExecutor
             && SchemaCollations.HasDecimal(sql)
         )
         {
-            return (ResultCode.Authorization, Refusals.DecimalInSchema);
+            return (ResultCode.Authorization, session.Errors.DecimalCollationInSchema);
         }
 
         // An INSERT has result columns only with RETURNING.
@@ -38,12 +38,12 @@ internal sealed partial class EntryExecutor
             )
         )
         {
-            return (ResultCode.Authorization, Refusals.Locale);
+            return (ResultCode.Authorization, session.Errors.LocaleNotAllowed);
         }
 
         // SQLite 3.35 returns arbitrary memory or crashes if a write to a view returns the rowid.
         return traits.HasFlag(StatementTraits.ChangesView) && session.Measure.ReturnsRowId(sql)
-            ? (ResultCode.Error, Refusals.ViewRowId)
+            ? (ResultCode.Error, session.Errors.ViewRowId)
             : null;
     }
 

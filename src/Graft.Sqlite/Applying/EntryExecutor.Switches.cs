@@ -46,7 +46,7 @@ internal sealed partial class EntryExecutor
         if (_modes.TriggersRecurse && _ordinal == 1 && !_calls.AreOpen && CanContinue())
         {
             _answer.RollBack(start);
-            Fail(ResultCode.Authorization, Refusals.RecursiveTriggersAlone);
+            Fail(ResultCode.Authorization, session.Errors.RecursiveTriggersPragmaAlone);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed partial class EntryExecutor
         _traits |= _authorizer.Traits;
         if (code != ResultCode.Ok)
         {
-            (code, string message) = Refusals.Instead(code, session.Connection.Message, _authorizer.Refusal);
+            (code, string message) = session.Errors.Translate(code, session.Connection.Message, _authorizer.Refusal);
             FailOrThrow(code, message);
         }
         else if (
@@ -90,10 +90,7 @@ internal sealed partial class EntryExecutor
             || _tableRows.Has(row)
         )
         {
-            Fail(
-                ResultCode.Error,
-                $"the row of sqlite_schema for {Encoding.UTF8.GetString(row.Name)} isn't that of a new virtual table"
-            );
+            Fail(ResultCode.Error, session.Errors.InvalidVirtualTableRow(Encoding.UTF8.GetString(row.Name)));
         }
         else
         {
@@ -115,17 +112,13 @@ internal sealed partial class EntryExecutor
         {
             if (!row.TryAdd(session))
             {
-                Refuse(
-                    ResultCode.Error,
-                    $"there is already another table named {Encoding.UTF8.GetString(row.Name)}. "
-                        + "Nothing of the request has taken effect"
-                );
+                Refuse(ResultCode.Error, session.Errors.TableExists(Encoding.UTF8.GetString(row.Name)));
                 return;
             }
 
             if (row.HasAutomerge(session.Connection))
             {
-                Refuse(ResultCode.Error, Refusals.Automerge);
+                Refuse(ResultCode.Error, session.Errors.Automerge);
                 return;
             }
         }

@@ -23,7 +23,7 @@ internal sealed partial class EntryExecutor
             UndoWithin(session.Single);
             session.Hooks.Uncount(_changes);
             _changes = 0;
-            Fail(ResultCode.ConstraintForeignKey, Refusals.ForeignKey);
+            Fail(ResultCode.ConstraintForeignKey, SqliteMessages.ForeignKey);
         }
 
         ForgetPragma();
@@ -51,7 +51,12 @@ internal sealed partial class EntryExecutor
     {
         if (_calls.AreOpen)
         {
-            Fail(ResultCode.Error, traits.HasFlag(StatementTraits.Begins) ? Refusals.Nested : Refusals.EndsApart);
+            Fail(
+                ResultCode.Error,
+                traits.HasFlag(StatementTraits.Begins)
+                    ? SqliteMessages.NestedTransaction
+                    : session.Errors.CommitNotAlone
+            );
             return;
         }
 
@@ -59,7 +64,7 @@ internal sealed partial class EntryExecutor
         {
             if (_inTransaction)
             {
-                Fail(ResultCode.Error, Refusals.Nested);
+                Fail(ResultCode.Error, SqliteMessages.NestedTransaction);
                 return;
             }
 
@@ -71,7 +76,9 @@ internal sealed partial class EntryExecutor
         {
             Fail(
                 ResultCode.Error,
-                traits.HasFlag(StatementTraits.Commits) ? Refusals.NoTransaction : Refusals.NoRollback
+                traits.HasFlag(StatementTraits.Commits)
+                    ? SqliteMessages.CommitWithoutTransaction
+                    : SqliteMessages.RollbackWithoutTransaction
             );
             return;
         }
@@ -81,7 +88,7 @@ internal sealed partial class EntryExecutor
         }
         else if (HasDeferredViolations())
         {
-            Fail(ResultCode.ConstraintForeignKey, Refusals.ForeignKey);
+            Fail(ResultCode.ConstraintForeignKey, SqliteMessages.ForeignKey);
             return;
         }
         else
@@ -122,7 +129,7 @@ internal sealed partial class EntryExecutor
             session.ReloadSchema();
             if (session.Costs.Worst > SqlRequest.StepBudgetMax)
             {
-                Refuse(ResultCode.Error, Refusals.CostlyView);
+                Refuse(ResultCode.Error, session.Errors.ViewTooExpensive);
             }
         }
     }

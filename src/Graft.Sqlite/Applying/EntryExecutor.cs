@@ -20,7 +20,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     private const int ShownBytesMax = 500;
 
     private readonly SqlAnswerWriter _answer = new();
-    private readonly ParameterBinder _binder = new();
+    private readonly ParameterBinder _binder = new(session.Errors);
     private readonly WriteAuthorizer _authorizer = session.Hooks.Authorizer;
     private IReadOnlyList<SkippedStatement> _skipped = [];
     private SqlCommandHead _head;
@@ -188,7 +188,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         ReadOnlySpan<byte> sql = items.Sql.Span;
         if (sql.Contains((byte)0))
         {
-            Fail(ResultCode.Error, Refusals.Zero);
+            Fail(ResultCode.Error, session.Errors.NulCharacter);
             return;
         }
 
@@ -204,7 +204,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         RunCompiled(sql, isOnlyItem: items.Count == 1);
         if (_head.BindStrictly && CanContinue() && _binder.HasUnused())
         {
-            Fail(ResultCode.Range, Refusals.UnusedValues);
+            Fail(ResultCode.Range, session.Errors.TooManyParameterValues);
         }
     }
 
@@ -246,7 +246,10 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     // Runs the statements of an SQL text in order. Each is prepared against the schema left by the previous one.
     private void RunStatements(ReadOnlySpan<byte> sql, bool isOnlyItem)
     {
-        if (UnmeteredCallDetector.WhyNot(sql, session.Rules, session.Rules.ReadsAsSqlite) is { } unmeteredError)
+        if (
+            UnmeteredCallDetector.WhyNot(sql, session.Rules, session.Errors, session.Rules.ReadsAsSqlite) is
+            { } unmeteredError
+        )
         {
             Fail(ResultCode.Error, unmeteredError);
             return;
@@ -303,7 +306,11 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             if (code != ResultCode.Ok)
             {
                 _ordinal++;
-                (code, string message) = Refusals.Instead(code, session.Connection.Message, _authorizer.Refusal);
+                (code, string message) = session.Errors.Translate(
+                    code,
+                    session.Connection.Message,
+                    _authorizer.Refusal
+                );
                 FailOrThrow(code, message);
                 return;
             }
@@ -412,7 +419,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
 
         if (statement.IsExplain)
         {
-            Fail(ResultCode.Authorization, Refusals.Explain);
+            Fail(ResultCode.Authorization, session.Errors.ExplainInWrite);
             return;
         }
 
@@ -493,7 +500,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             // After a row with the maximum rowid, SQLite picks random rowids, even within this statement, so the step
             // count is not deterministic.
             _meter.ResetTo(usedBefore);
-            EndRefused(statement, ResultCode.Constraint, Refusals.LastRowId);
+            EndRefused(statement, ResultCode.Constraint, session.Errors.MaximumRowId);
         }
         else if (IsTooLong(code, level, traits, cost))
         {
@@ -504,14 +511,16 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             EndRefused(
                 statement,
                 ResultCode.TooBig,
-                _calls.IsOutOfSpace ? Refusals.NoRoomForAnswer : Refusals.TooLong(_head.AnswerBytesMax)
+                _calls.IsOutOfSpace
+                    ? session.Errors.NoSpaceForResult
+                    : session.Errors.ResultTooLarge(_head.AnswerBytesMax)
             );
         }
         else if (session.Hooks.WasInterrupted || session.Functions.IsOverBudget || _meter.IsSpent)
         {
             // The budget overrun depends on where the statement was interrupted, so report exactly the budget.
             _meter.Spend();
-            EndRefused(statement, ResultCode.Interrupt, Refusals.OverBudget(_head.StepBudget, session.Rules));
+            EndRefused(statement, ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
         }
         else if (code != ResultCode.Done)
         {

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -16,6 +14,8 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
 
     // The originating node's clock may be ahead of the log's clock.
     private static readonly TimeSpan AheadMax = TimeSpan.FromMinutes(1);
+
+    private SqlErrors Errors => SqlErrors.For(rules);
 
     /// <summary>Runs an entry.</summary>
     /// <param name="body">The bytes after the command's kind.</param>
@@ -51,11 +51,11 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
             end is CallEnd.Lost or CallEnd.Differs
             || (end == CallEnd.Refused && executor.HasLongAnswer)
             || (end == CallEnd.Done && executor.HasFailed);
-        string conflict = isConflict ? Refusals.Conflict(Math.Min(last, calls.Length), calls.Length) : "";
+        string conflict = isConflict ? Errors.ResultConflict(Math.Min(last, calls.Length), calls.Length) : "";
         if (end == CallEnd.Differs && executor.TakenTable is { } table)
         {
             ids.RecordConflict(table);
-            conflict = Refusals.ConflictOfId(table);
+            conflict = Errors.RowIdConflict(table);
         }
 
         switch (end)
@@ -72,28 +72,15 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
         }
     }
 
-    private static SkippedStatement? WhyNotAt(DateTimeOffset began, DateTimeOffset now)
+    private SkippedStatement? WhyNotAt(DateTimeOffset began, DateTimeOffset now)
     {
         if (now - began > AgeMax)
         {
-            double minutes = AgeMax.TotalMinutes;
-            return Whole(
-                ResultCode.BusySnapshot,
-                $"conflict: the transaction began more than {minutes} minutes ago.{Refusals.RunAgain}"
-            );
+            return Whole(ResultCode.BusySnapshot, Errors.TransactionTooOld(AgeMax.TotalMinutes));
         }
 
         double seconds = Math.Round((began - now).TotalSeconds);
-        return began - now <= AheadMax
-            ? null
-            : Whole(
-                ResultCode.Error,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"the clock of the node where the transaction began is {seconds} seconds ahead. "
-                        + $"Correct it, and try again"
-                )
-            );
+        return began - now <= AheadMax ? null : Whole(ResultCode.Error, Errors.ClockAhead(seconds));
     }
 
     private static SkippedStatement Whole(int code, string reason) =>

@@ -212,7 +212,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         // cannot continue.
         ReadOnlyMemory<byte> answer =
             end == CallEnd.Differs
-                ? _executor.UndoCalls(ResultCode.BusySnapshot, Refusals.Conflict(at, _calls.Count))
+                ? _executor.UndoCalls(ResultCode.BusySnapshot, session.Errors.ResultConflict(at, _calls.Count))
                 : _executor.TakeAnswer();
         RollBack();
         return answer;

@@ -21,7 +21,7 @@ internal sealed unsafe class LocaleFunction : IDisposable
     // SQLITE_RESULT_SUBTYPE.
     private const int Flags = 1 | 0x100000 | 0x200000 | 0x1000000;
 
-    private static readonly byte[] Refusal = Encoding.UTF8.GetBytes(Refusals.Locale);
+    private static readonly byte[] Refusal = Encoding.UTF8.GetBytes(SqlErrors.Standard.LocaleNotAllowed);
 
     private readonly SqliteLibrary _library;
     private readonly WriteAuthorizer _authorizer;

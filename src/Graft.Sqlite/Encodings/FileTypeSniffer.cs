@@ -30,7 +30,12 @@ internal static class FileTypeSniffer
         ([0x1F, 0x8B], "compressed with gzip; decompress it with gunzip"),
         ([0x1F, 0x9D], "compressed with compress; decompress it with uncompress"),
         ([0xFD, 0x37, 0x7A, 0x58, 0x5A, 0], "compressed with xz; decompress it with xz -d"),
-        ([0x42, 0x5A, 0x68, .. "91AY&SY"u8], "compressed with bzip2; decompress it with bzip2 -d"),
+        // The fourth byte of a bzip2 file is its block size, a digit from 1 to 9.
+        .. Enumerable
+            .Range('1', 9)
+            .Select(static size =>
+                ((byte[])[.. "BZh"u8, (byte)size, .. "1AY&SY"u8], "compressed with bzip2; decompress it with bzip2 -d")
+            ),
         ([0x28, 0xB5, 0x2F, 0xFD], "compressed with zstd; decompress it with zstd -d"),
         ([0x04, 0x22, 0x4D, 0x18], "compressed with lz4; decompress it with lz4 -d"),
         ([0x37, 0x7A, 0xBC, 0xAF, 0x27, 0x1C], $"a 7z archive; {Unpack}"),

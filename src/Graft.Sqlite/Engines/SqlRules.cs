@@ -129,6 +129,7 @@ internal sealed record SqlRules
         ChargesForLongTokens = true,
         RestrictsLocales = true,
         ResetsEstimatesOnRollback = true,
+        HasStandardErrors = true,
     };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
@@ -210,7 +211,8 @@ internal sealed record SqlRules
     /// <summary>
     /// Cost estimates limit their own work (<see cref="WalkEffort"/>), the nesting of subqueries across views, and
     /// chains of generated columns. They also ignore ASCII case in names with non-ASCII letters, as SQLite does. Sets 1
-    /// to 3 have no such limits, and miss a view that is referenced in another case.
+    /// to 3 have no such limits, miss a view that is referenced in another case, and don't count the
+    /// <c>jsonb_group_*</c> and <c>ef_*</c> aggregates.
     /// </summary>
     public bool BoundsEstimates { get; init; }
 
@@ -415,6 +417,9 @@ internal sealed record SqlRules
     /// batch.
     /// </summary>
     public bool ResetsEstimatesOnRollback { get; init; }
+
+    /// <summary>Results use the current error messages instead of the frozen wording of sets 1 to 3.</summary>
+    public bool HasStandardErrors { get; init; }
 
     /// <summary>
     /// The maximum length of a statement in bytes. A blob literal takes twice the blob's size in the SQL text.

@@ -92,17 +92,19 @@ internal static unsafe class ErrorClass
     /// <param name="message">SQLite's message.</param>
     /// <param name="fileFailed">Whether a file operation has failed in the meantime.</param>
     /// <param name="library">The library that returned the error.</param>
+    /// <param name="errors">The wording of errors.</param>
     /// <exception cref="SqliteException">The error is local to this node.</exception>
     internal static (int Code, string Message) ResultOf(
         int code,
         string message,
         bool fileFailed,
-        SqliteLibrary library
+        SqliteLibrary library,
+        SqlErrors errors
     )
     {
         if (ResultCode.Primary(code) == ResultCode.NoMemory && !fileFailed && HasMemory(library))
         {
-            return (ResultCode.TooBig, Refusals.LargerThanSqliteAllows);
+            return (ResultCode.TooBig, errors.AllocationTooLarge);
         }
 
         return IsResult(code, fileFailed) ? (code, message) : throw new SqliteException(code, message);

@@ -283,7 +283,7 @@ internal sealed unsafe class DecimalFunctions : IDisposable
 
         if (!_meter.TryPay(StepsPerCall + (text.Length / BytesPerStep)))
         {
-            Fail(context, "the functions on decimals would take too long");
+            Fail(context, _meter.Errors.DecimalsOverBudget);
             return false;
         }
 

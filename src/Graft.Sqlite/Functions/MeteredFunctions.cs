@@ -51,6 +51,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     /// <param name="original">
     /// A connection with SQLite's built-in versions and the same clock. This object takes ownership of the connection.
     /// </param>
+    /// <param name="errors">The wording of errors.</param>
     /// <param name="isQuery">Whether the connection is read-only.</param>
     /// <param name="marksSubtypes">Whether to flag the functions that distinguish JSON from other strings.</param>
     /// <param name="hasDecimals">Whether to add EF Core's functions too (<see cref="SqlRules.HasDecimals"/>).</param>
@@ -58,13 +59,14 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     internal MeteredFunctions(
         SqliteConnection connection,
         SqliteConnection original,
+        SqlErrors errors,
         bool isQuery,
         bool marksSubtypes,
         bool hasDecimals = true,
         bool boundsTexts = true
     )
     {
-        _original = original;
+        (_original, Errors) = (original, errors);
         SqliteLibrary library = connection.Library;
         _anyLibrary ??= library;
         Recorded = new RecordedFunctionResults(library);
@@ -134,6 +136,8 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
     /// <summary>The recorded results of functions that can differ between nodes.</summary>
     internal RecordedFunctionResults Recorded { get; }
+
+    internal SqlErrors Errors { get; }
 
     /// <summary>Whether a call has exceeded the budget since <see cref="Begin"/>.</summary>
     internal bool IsOverBudget { get; private set; }
@@ -318,7 +322,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         (string name, _, FunctionCost kind, _) = All[function];
         if (
             kind == FunctionCost.Forbidden
-            && !MayCompute(context, function, count, values, $"{name} {Refusals.Digits}")
+            && !MayCompute(context, function, count, values, Errors.InexactFunction(name))
         )
         {
             return;
@@ -327,7 +331,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         long cost = ComputeCost(kind, count, values, out bool isDeep);
         if (isDeep)
         {
-            Fail(context, ResultCode.Error, $"a path in {name} has more than {PathBytesMax} bytes");
+            Fail(context, ResultCode.Error, Errors.JsonPathTooLong(name, PathBytesMax));
             return;
         }
 
@@ -339,7 +343,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
         if (!TryPay(cost))
         {
-            Fail(context, ResultCode.Error, $"{name} would take too long");
+            Fail(context, ResultCode.Error, Errors.FunctionOverBudget(name));
             return;
         }
 
@@ -424,7 +428,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
         if (!TryPay(Recorded.HashCall(function, count, values)))
         {
-            Fail(context, ResultCode.Error, "the results of functions would take too long");
+            Fail(context, ResultCode.Error, Errors.RecordingOverBudget);
             return false;
         }
 

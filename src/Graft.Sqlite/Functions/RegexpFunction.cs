@@ -82,7 +82,10 @@ internal sealed unsafe class RegexpFunction : IDisposable
         try
         {
             var function = (RegexpFunction)GCHandle.FromIntPtr(MeteredFunctions.UserDataOf(context)).Target!;
-            string refusal = function._functions.Recorded.AreSupported ? Refusals.RegexpInWrite : Refusals.Regexp;
+            SqlErrors errors = function._functions.Errors;
+            string refusal = function._functions.Recorded.AreSupported
+                ? errors.RegexpInWrite
+                : errors.RegexpInWriteOrTransaction;
             if (!function._isQuery && !function._functions.MayCompute(context, Number, count, values, refusal))
             {
                 return;
@@ -109,8 +112,7 @@ internal sealed unsafe class RegexpFunction : IDisposable
         {
             Fail(
                 context,
-                $"regexp takes texts of up to {InputBytesMax >> 20} MiB, and patterns of up to "
-                    + $"{FixedSettings.QueryPatternBytesMax} bytes"
+                _functions.Errors.RegexpInputTooLarge(InputBytesMax >> 20, FixedSettings.QueryPatternBytesMax)
             );
             return;
         }
@@ -126,7 +128,7 @@ internal sealed unsafe class RegexpFunction : IDisposable
         }
         catch (RegexMatchTimeoutException)
         {
-            Fail(context, $"regexp took longer than {MatchTimeMax.TotalSeconds} s for one text; use a simpler pattern");
+            Fail(context, _functions.Errors.RegexpTimeout(MatchTimeMax.TotalSeconds));
         }
         catch (RegexParseException exception)
         {
@@ -134,7 +136,7 @@ internal sealed unsafe class RegexpFunction : IDisposable
         }
         catch (NotSupportedException)
         {
-            Fail(context, "regexp could need too much memory for this pattern and text; repeat fewer groups");
+            Fail(context, SqlErrors.RegexpMemory);
         }
         catch (Exception failed)
         {

@@ -11,8 +11,9 @@ internal static class UnmeteredCallDetector
     /// <param name="rules">
     /// The active rule set. If its argument limit doesn't exceed the metered count, SQLite rejects such calls itself.
     /// </param>
+    /// <param name="errors">The wording of errors.</param>
     /// <param name="isExact">As for <see cref="SqlTokens"/>.</param>
-    internal static string? WhyNot(ReadOnlySpan<byte> sql, SqlRules rules, bool isExact)
+    internal static string? WhyNot(ReadOnlySpan<byte> sql, SqlRules rules, SqlErrors errors, bool isExact)
     {
         if (
             rules.FunctionArgumentsMax <= MeteredFunctions.PricedArgumentsMax
@@ -36,7 +37,7 @@ internal static class UnmeteredCallDetector
                     && Arguments(sql, tokens, i) > MeteredFunctions.PricedArgumentsMax
                 )
                 {
-                    return Refusals.ManyPaths;
+                    return errors.TooManyJsonPaths;
                 }
             }
 

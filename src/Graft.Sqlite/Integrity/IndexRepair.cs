@@ -49,7 +49,7 @@ internal static class IndexRepair
     /// <summary>Rebuilds all user indexes. Any that cannot be rebuilt are left unchanged.</summary>
     /// <returns>The reason for the first failure; null if all indexes were rebuilt.</returns>
     /// <exception cref="SqliteException">A table could not be read, or an index could not be written.</exception>
-    internal static string? Rebuild(SqliteConnection connection, SqlRules rules)
+    internal static string? Rebuild(SqliteConnection connection, SqlRules rules, SqlErrors errors)
     {
         string? reason = null;
         foreach ((string index, string table) in ReadIndexes(connection, rules))
@@ -61,10 +61,7 @@ internal static class IndexRepair
             }
             catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, fileFailed: false))
             {
-                reason ??=
-                    $"{NameOf(index, table)} doesn't fit its table, and can't be built anew: {exception.Message}. "
-                    + "The program that made it compares or computes otherwise than SQLite does; change the rows that "
-                    + $"are alike, or {Remedy(index)}";
+                reason ??= errors.RebuildFailed(NameOf(index, table), exception.Message, Remedy(index, errors));
             }
         }
 
@@ -76,6 +73,7 @@ internal static class IndexRepair
     /// </summary>
     /// <param name="loaded">The database.</param>
     /// <param name="rules">The active rule set.</param>
+    /// <param name="errors">The wording of errors.</param>
     /// <param name="builds">
     /// Whether to rebuild inconsistent indexes. If false, they cause the database to be rejected.
     /// </param>
@@ -84,10 +82,16 @@ internal static class IndexRepair
     /// The reason for rejecting the database, which depends only on the file's bytes; null if the database is accepted.
     /// </returns>
     /// <exception cref="SqliteException">The database could not be read.</exception>
-    internal static string? FindReason(SqliteConnection loaded, SqlRules rules, bool builds, out bool hasBuilt)
+    internal static string? FindReason(
+        SqliteConnection loaded,
+        SqlRules rules,
+        SqlErrors errors,
+        bool builds,
+        out bool hasBuilt
+    )
     {
         hasBuilt = false;
-        if (FindLacking(loaded, rules) is { } lacking)
+        if (FindLacking(loaded, rules, errors) is { } lacking)
         {
             return lacking;
         }
@@ -100,21 +104,21 @@ internal static class IndexRepair
 
         if (faults.Find(static fault => !IsOfIndex(fault) && !IntegrityCheck.IsFullTextFault(fault)) is { } damage)
         {
-            return $"the database is damaged: {damage}";
+            return errors.CorruptDatabase(damage);
         }
 
         if (!builds)
         {
-            return $"an index doesn't fit its table: {faults[0]}; REINDEX builds it anew";
+            return errors.InconsistentIndex(faults[0]);
         }
 
         hasBuilt = true;
         loaded.Execute("PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF");
         RebuildFullTextIndexes(loaded, faults);
-        return Rebuild(loaded, rules)
+        return Rebuild(loaded, rules, errors)
             ?? (
                 IntegrityCheck.Verdict(loaded, "integrity_check", imported: rules) is { } left
-                    ? $"the database is damaged: {left}"
+                    ? errors.CorruptDatabase(left)
                     : null
             );
     }
@@ -152,7 +156,7 @@ internal static class IndexRepair
     /// <c>sqlite_sequence</c> table.
     /// </summary>
     /// <returns>A description; null if nothing is missing.</returns>
-    internal static string? FindLacking(SqliteConnection loaded, SqlRules rules)
+    internal static string? FindLacking(SqliteConnection loaded, SqlRules rules, SqlErrors errors)
     {
         foreach ((string index, string table) in ReadIndexes(loaded, rules))
         {
@@ -165,7 +169,7 @@ internal static class IndexRepair
             build?.Dispose();
             if (ResultCode.Primary(code) == ResultCode.Error)
             {
-                return $"{NameOf(index, table)} needs what Graft doesn't have: {loaded.Message}; {Remedy(index)}";
+                return errors.UnsupportedIndex(NameOf(index, table), loaded.Message, Remedy(index, errors));
             }
         }
 
@@ -181,11 +185,7 @@ internal static class IndexRepair
                         $"SELECT count(*) FROM {PragmaFunctions.Qualifier(rules)}pragma_table_xinfo('sqlite_sequence')"
                     ) == "2"
                     && TableShape.RowIdOf(loaded, "sqlite_sequence", rules) is not null;
-        return isValid
-            ? null
-            : "the table sqlite_sequence isn't as SQLite makes it, with the columns name and seq, and no row could be "
-                + "inserted into a table with AUTOINCREMENT; sqlite3 puts it right: PRAGMA writable_schema=ON; UPDATE "
-                + "sqlite_schema SET sql='CREATE TABLE sqlite_sequence(name,seq)' WHERE name='sqlite_sequence'";
+        return isValid ? null : errors.InvalidSequenceTableInLoad;
     }
 
     // The word AUTOINCREMENT may be part of a comment or a name, so compile an INSERT to be sure.
@@ -260,6 +260,6 @@ internal static class IndexRepair
             ? $"a UNIQUE or PRIMARY KEY constraint of the table {RawText.Readable(table)}"
             : $"the index {RawText.Readable(index)}";
 
-    private static string Remedy(string index) =>
-        IsOfConstraint(index) ? "make the table anew without the constraint" : "drop the index";
+    private static string Remedy(string index, SqlErrors errors) =>
+        IsOfConstraint(index) ? errors.RemoveConstraint : "drop the index";
 }

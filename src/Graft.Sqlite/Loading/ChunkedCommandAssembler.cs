@@ -15,8 +15,6 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     // number.
     private const long PartsPerCommand = 1 << 16;
     private const string PartsOfCommand = "FROM _graft_load WHERE offset BETWEEN ?1 AND ?2";
-    private const string PartsMissingError =
-        "the parts of this request aren't there any more: it took too long, or other data were loaded; send it again";
 
     /// <summary>Registers a command that will arrive in parts.</summary>
     /// <returns>The reason for rejecting the command; null if it is accepted.</returns>
@@ -24,7 +22,7 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     {
         if (at.Index.Value > long.MaxValue / PartsPerCommand)
         {
-            return "the log has grown too long for requests in parts";
+            return session.Errors.LogIndexTooLarge;
         }
 
         (long total, long own) = (size, size);
@@ -54,7 +52,7 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
 
         if (total > CommandParts.TotalBytesMax || (user is not null && own > CommandParts.TotalBytesMax / 4))
         {
-            return "as many large requests are on their way as may be; try again shortly";
+            return session.Errors.TooManyLargeRequests;
         }
 
         session.SetSetting(
@@ -73,12 +71,12 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     {
         if (Read(logIndex) is not { } announced || announced.User != (user ?? ""))
         {
-            return PartsMissingError;
+            return session.Errors.PartsDiscarded;
         }
 
         if (bytes.Length != Math.Min(CommandParts.PartBytes, announced.Size - ((long)number * CommandParts.PartBytes)))
         {
-            return "a part has another length than was announced";
+            return session.Errors.WrongPartLength;
         }
 
         session.AddPiece(OffsetOf(logIndex) + number, bytes);
@@ -92,7 +90,7 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
         command = [];
         if (Read(logIndex) is not { } announced || announced.User != (user ?? ""))
         {
-            return PartsMissingError;
+            return session.Errors.PartsDiscarded;
         }
 
         // Each part's length was validated, so none is missing if the total matches. Check that first, so that a mere
@@ -105,10 +103,7 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
             long sent = sum.StepOrThrow() ? sum.Integer(0) : 0;
             if (sent != announced.Size)
             {
-                return string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{sent} of {announced.Size} bytes of the request have arrived; send it again"
-                );
+                return session.Errors.RequestIncomplete(sent, announced.Size);
             }
         }
 

@@ -155,7 +155,10 @@ internal sealed class ConvertedDatabase : PlainStream
         {
             using SqliteConnection database = factory.OpenCopy(original);
             SqlRules rules = factory.Rules with { ComparesIndexes = true };
-            if (LoadedDatabase.Refuse(database, rules, builds: true, out bool hasBuilt) is { } reason)
+            if (
+                LoadedDatabase.Refuse(database, rules, SqlErrors.Standard, builds: true, out bool hasBuilt) is
+                { } reason
+            )
             {
                 return reason;
             }
@@ -175,7 +178,7 @@ internal sealed class ConvertedDatabase : PlainStream
         }
         catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
         {
-            return LoadedDatabase.Unreadable(exception);
+            return SqlErrors.Standard.UnreadableDatabase(exception.Message);
         }
     }
 }

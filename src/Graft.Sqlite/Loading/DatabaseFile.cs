@@ -203,7 +203,7 @@ public sealed class DatabaseFile : IDisposable
             copy.Execute("PRAGMA journal_mode=DELETE");
             try
             {
-                IndexRepair.FindReason(copy, SqlRules.Newest, builds: true, out _);
+                IndexRepair.FindReason(copy, SqlRules.Newest, SqlErrors.Standard, builds: true, out _);
             }
             catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
             {

@@ -30,10 +30,10 @@ internal static class LoadedDatabase
         Interruption? interruption = null
     )
     {
+        SqlErrors errors = SqlErrors.For(factory.Rules);
         if (!HasHeader(files, path))
         {
-            return "that isn't a database of SQLite: it doesn't begin with 'SQLite format 3'; "
-                + "a text of SQL is sent as a write";
+            return errors.NotADatabase;
         }
 
         try
@@ -50,13 +50,9 @@ internal static class LoadedDatabase
         }
         catch (SqliteException failed) when (!ErrorClass.IsNodeLocal(failed.Code) && !factory.SawFailure)
         {
-            return Unreadable(failed);
+            return errors.UnreadableDatabase(failed.Message);
         }
     }
-
-    /// <summary>Returns the rejection message for a database that SQLite cannot read.</summary>
-    internal static string Unreadable(SqliteException failed) =>
-        $"the database is damaged, or of a version that isn't known here: {failed.Message}";
 
     /// <summary>Copies Graft's internal rows into the incoming state.</summary>
     /// <param name="factory">Opens the incoming state.</param>
@@ -90,7 +86,7 @@ internal static class LoadedDatabase
         using (SqliteConnection loaded = interruption is null ? factory.OpenSuccessor(path) : factory.OpenCopy(path))
         using (interruption?.Watch(loaded))
         {
-            if (Refuse(loaded, factory.Rules, builds: true, out _) is { } reason)
+            if (Refuse(loaded, factory.Rules, SqlErrors.For(factory.Rules), builds: true, out _) is { } reason)
             {
                 return reason;
             }
@@ -135,54 +131,59 @@ internal static class LoadedDatabase
     /// <summary>Returns the reason for rejecting a database; null if it is accepted.</summary>
     /// <exception cref="SqliteException">The database cannot be read.</exception>
     internal static string? Refuse(SqliteConnection loaded, SqlRules rules) =>
-        Refuse(loaded, rules, builds: false, out _);
+        Refuse(loaded, rules, SqlErrors.Standard, builds: false, out _);
 
     /// <inheritdoc cref="Refuse(SqliteConnection, SqlRules)"/>
     /// <param name="loaded">The database.</param>
     /// <param name="rules">The active rule set.</param>
+    /// <param name="errors">The wording of errors.</param>
     /// <param name="builds">Whether to rebuild inconsistent indexes, if the rule set checks them.</param>
     /// <param name="hasBuilt">Whether indexes were rebuilt.</param>
-    internal static string? Refuse(SqliteConnection loaded, SqlRules rules, bool builds, out bool hasBuilt)
+    internal static string? Refuse(
+        SqliteConnection loaded,
+        SqlRules rules,
+        SqlErrors errors,
+        bool builds,
+        out bool hasBuilt
+    )
     {
         hasBuilt = false;
         string? fault =
-            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, rules, builds, out hasBuilt)
+            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, rules, errors, builds, out hasBuilt)
             : IntegrityCheck.EarlierVerdict(loaded, opensAll: !rules.LeavesUnopenedIndexes) is { } verdict
-                ? $"the database is damaged: {verdict}"
+                ? errors.CorruptDatabase(verdict)
             : null;
-        fault ??= rules.ComparesIndexes ? GetSchemaReloadError(loaded) : null;
+        fault ??= rules.ComparesIndexes ? GetSchemaReloadError(loaded, errors) : null;
         string encoding = loaded.Scalar("PRAGMA encoding") ?? string.Empty;
         return fault is not null ? fault
-            : encoding != "UTF-8"
-                ? $"the database is encoded as {encoding}, and here it has to be UTF-8; dump it as SQL and load that"
+            : encoding != "UTF-8" ? errors.WrongEncoding(encoding)
             : loaded.Scalar("SELECT name FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'") is { } own
-                ? $"{Refusals.Own}, and the database has {own}; make a backup of it, which has none"
+                ? errors.ContainsReservedName(own)
             : !rules.LeavesOutStatistics && loaded.Scalar(OtherStatistics) is { } statistics
-                ? $"the database has {statistics}, statistics that not every SQLite has; drop the table first"
-            : WriterSession.HasTooManyObjects(loaded) ? Refusals.TooManyObjects
+                ? errors.UnsupportedStatistics(statistics)
+            : WriterSession.HasTooManyObjects(loaded) ? errors.TooManyObjects
             : new SchemaCosts(SchemaObject.ReadAll(loaded), rules.ReadsAsSqlite, rules.BoundsEstimates).Worst
             > SqlRequest.StepBudgetMax
-                ? Refusals.CostlyView
+                ? errors.ViewTooExpensive
             : SchemaObject
                 .ReadAll(loaded)
-                .Select(schemaObject => UnmeteredCallDetector.WhyNot(schemaObject.Sql, rules, rules.ReadsAsSqlite))
+                .Select(schemaObject =>
+                    UnmeteredCallDetector.WhyNot(schemaObject.Sql, rules, errors, rules.ReadsAsSqlite)
+                )
                 .FirstOrDefault(static reason => reason is not null)
                 is { } unmetered
                 ? unmetered
             : rules.RejectsKeysToOwnTables
             && OwnTableReferences.Find(loaded, SchemaObject.ReadAll(loaded), rules) is { } key
                 ? key
-            : ForeignModule(loaded, rules) is { } module ? Refusals.Module(module)
-            : TableWithLastRowId(loaded, rules) is { } table
-                ? $"the table {table} has a row with the highest rowid, "
-                    + $"{long.MaxValue.ToString(CultureInfo.InvariantCulture)}, behind which rowids are chosen at "
-                    + $"random; give it another"
+            : ForeignModule(loaded, rules) is { } module ? errors.ModuleNotAllowed(module)
+            : TableWithLastRowId(loaded, rules) is { } table ? errors.ContainsMaximumRowId(table)
             : null;
     }
 
     // A connection treats an invalid encoding number as UTF-8, but only until the schema changes (sqlite3InitOne in
     // SQLite's prepare.c). So force a reload.
-    private static string? GetSchemaReloadError(SqliteConnection loaded)
+    private static string? GetSchemaReloadError(SqliteConnection loaded, SqlErrors errors)
     {
         try
         {
@@ -192,7 +193,7 @@ internal static class LoadedDatabase
         }
         catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
-            return $"the database is damaged: {loaded.Message}";
+            return errors.CorruptDatabase(loaded.Message);
         }
     }
 

@@ -82,6 +82,7 @@ internal sealed class PreparedLoad : IDisposable
             {
                 _rejectionReason = UploadAssembler.Assemble(
                     _reader.Connection,
+                    SqlErrors.For(factory.Rules),
                     Convert.FromHexString(_hash),
                     (bytes, offset) =>
                     {

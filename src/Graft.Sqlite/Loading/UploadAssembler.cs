@@ -22,8 +22,6 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     private const string SizeSetting = "load size";
     private const string ExpirySetting = "load expiry";
     private const string BytesSetting = "load bytes";
-    private const string NoUploadError =
-        "there's no load of this name under way: it has ended, expired, or another was begun; begin it again";
 
     private PreparedLoad? _prepared;
     private string? _completedHash;
@@ -73,17 +71,14 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     {
         if (!IsInProgress(hash.Span, at))
         {
-            return NoUploadError;
+            return session.Errors.NoUpload;
         }
 
         // Chunks occupy every node's database until the upload completes, so accept no more than the announced size.
         long arrived = Number(BytesSetting) - session.PieceLength(offset) + bytes.Length;
         if (arrived > Number(SizeSetting))
         {
-            return string.Create(
-                CultureInfo.InvariantCulture,
-                $"more has arrived than the {Number(SizeSetting)} bytes that were announced; begin the load again"
-            );
+            return session.Errors.UploadTooLarge(Number(SizeSetting));
         }
 
         session.AddPiece(offset, bytes.Span);
@@ -102,7 +97,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     {
         if (!IsInProgress(hash.Span, at))
         {
-            return NoUploadError;
+            return session.Errors.NoUpload;
         }
 
         files.ClearIncoming();
@@ -118,7 +113,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             EndPreparation();
             using (IDiskFile file = files.CreateIncoming())
             {
-                reason = Assemble(session.Connection, hash.Span, (bytes, offset) =>
+                reason = Assemble(session.Connection, session.Errors, hash.Span, (bytes, offset) =>
                     files.WriteIncoming(file, bytes, offset)
                 );
             }
@@ -148,10 +143,10 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     {
         if (!IsInProgress(hash.Span, at))
         {
-            return NoUploadError;
+            return session.Errors.NoUpload;
         }
 
-        string? reason = Assemble(session.Connection, hash.Span, write: null);
+        string? reason = Assemble(session.Connection, session.Errors, hash.Span, write: null);
         if (reason is not null)
         {
             Clear();
@@ -172,13 +167,19 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
     /// <summary>Reads the chunks in order and verifies them.</summary>
     /// <param name="connection">The database that holds the chunks.</param>
+    /// <param name="errors">The wording of errors.</param>
     /// <param name="hash">The expected SHA-256.</param>
     /// <param name="write">Receives the chunks.</param>
     /// <returns>
     /// The reason the chunks do not match the announced size and hash, which is the same on every node; null if they
     /// match.
     /// </returns>
-    internal static string? Assemble(SqliteConnection connection, ReadOnlySpan<byte> hash, PieceWriter? write)
+    internal static string? Assemble(
+        SqliteConnection connection,
+        SqlErrors errors,
+        ReadOnlySpan<byte> hash,
+        PieceWriter? write
+    )
     {
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         long size = long.Parse(
@@ -196,10 +197,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             {
                 if (chunks.Integer(0) != offset)
                 {
-                    return string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"a piece is missing at byte {offset}; begin the load again"
-                    );
+                    return errors.ChunkMissing(offset);
                 }
 
                 ReadOnlySpan<byte> bytes = chunks.Bytes(1);
@@ -211,11 +209,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
         return offset == size && sum.GetHashAndReset().AsSpan().SequenceEqual(hash)
             ? null
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"what has arrived ({offset} of {size} bytes) isn't what was announced: "
-                    + $"its SHA-256 differs; load it again"
-            );
+            : errors.UploadMismatch(offset, size);
     }
 
     private void EndPreparation()

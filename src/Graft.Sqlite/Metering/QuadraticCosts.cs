@@ -24,7 +24,8 @@ internal static class QuadraticCosts
     /// <param name="tokens">The tokens of its first statement.</param>
     /// <param name="definitions">The number of common table expressions.</param>
     /// <param name="words">The number of words, including those of the referenced views and tables.</param>
-    internal static long Work(ReadOnlySpan<byte> sql, SqlTokens tokens, long definitions, long words)
+    /// <param name="isBounded">Whether the estimate follows <see cref="SqlRules.BoundsEstimates"/>.</param>
+    internal static long Work(ReadOnlySpan<byte> sql, SqlTokens tokens, long definitions, long words, bool isBounded)
     {
         if (tokens.Count < TokensMin)
         {
@@ -46,7 +47,8 @@ internal static class QuadraticCosts
                     break;
                 case (byte)'(':
                     ReadOnlySpan<byte> called = sql.Slice(tokens[i - 1].Start, tokens[i - 1].Length);
-                    aggregates += IsAggregate(tokens.IsExact ? SqlTokenReader.NameOf(called) : called) ? 1 : 0;
+                    called = tokens.IsExact ? SqlTokenReader.NameOf(called) : called;
+                    aggregates += IsAggregate(called) || (isBounded && IsNewerAggregate(called)) ? 1 : 0;
                     break;
                 case (byte)'.' when tokens[i].Kind == SqlTokenKind.Number:
                 case (byte)'x' or (byte)'X' when tokens[i].Kind == SqlTokenKind.Blob:
@@ -92,6 +94,14 @@ internal static class QuadraticCosts
         || OwnNames.Is(name, "group_concat"u8)
         || OwnNames.Is(name, "string_agg"u8)
         || OwnNames.BeginsWith(name, "json_group_"u8);
+
+    // Rule sets 1 to 3 don't count these.
+    private static bool IsNewerAggregate(ReadOnlySpan<byte> name) =>
+        OwnNames.BeginsWith(name, "jsonb_group_"u8)
+        || OwnNames.Is(name, "ef_sum"u8)
+        || OwnNames.Is(name, "ef_avg"u8)
+        || OwnNames.Is(name, "ef_min"u8)
+        || OwnNames.Is(name, "ef_max"u8);
 
     // Constants in lists, mainly VALUES and IN, are not compared with each other, and there can be very many. A number
     // may be preceded by a sign, and a blob by an x.

@@ -194,7 +194,7 @@ internal sealed class SqlMeasure(bool isExact = false)
 
         return cost with
         {
-            Work = cost.Work + QuadraticCosts.Work(sql, _tokens, definitions, cost.Words),
+            Work = cost.Work + QuadraticCosts.Work(sql, _tokens, definitions, cost.Words, schema.IsBounded),
             Longest = Math.Max(cost.Longest, Math.Max(_tokens.Longest, LongestRow(sql))),
         };
     }

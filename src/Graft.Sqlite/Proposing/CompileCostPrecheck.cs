@@ -75,7 +75,7 @@ internal sealed class CompileCostPrecheck
                 work += cost.Work;
                 if (cost.Depth > SqlMeasure.DepthMax || work > Math.Max(WorkMin, head.StepBudget))
                 {
-                    return Refusals.CostlyText;
+                    return SqlErrors.ExpansionTooLarge;
                 }
 
                 if (cost.Work < SqlFormat.StepsPerUnit && sql.Length <= CheapBytesMax && ReferenceEquals(costs, _costs))

@@ -22,14 +22,14 @@ internal static class Description
             reader.RefreshSchema();
             if (sql.Contains((byte)0))
             {
-                return Refused(ResultCode.Error, Refusals.Zero);
+                return Refused(ResultCode.Error, SqlErrors.Standard.NulCharacter);
             }
 
             // Describing compiles the statement, so the same compile limits apply.
             SqlCost cost = reader.Measure.First(sql, reader.Costs, out _);
             if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)
             {
-                return Refused(ResultCode.TooBig, Refusals.CostlyQuery);
+                return Refused(ResultCode.TooBig, QueryErrors.TooExpensive);
             }
 
             (authorizer.IsTrusted, authorizer.Refusal) = (false, null);
@@ -47,7 +47,7 @@ internal static class Description
             {
                 if (code != ResultCode.Ok)
                 {
-                    (code, string message) = Refusals.Instead(code, reader.Connection.Message, refusal);
+                    (code, string message) = SqlErrors.Standard.Translate(code, reader.Connection.Message, refusal);
                     return Refused(code, message);
                 }
 

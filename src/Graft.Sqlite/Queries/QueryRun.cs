@@ -68,7 +68,7 @@ internal static class QueryRun
                 RunText(state, items.Sql.Span);
                 if (head.BindStrictly && !state.Ended && reader.Binder.HasUnused())
                 {
-                    state.Fail(ResultCode.Range, Refusals.UnusedValues);
+                    state.Fail(ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
                 }
             }
 
@@ -76,7 +76,7 @@ internal static class QueryRun
             while (emit is null && state.Ended && items.ReadItem())
             {
                 state.Item = items.Item;
-                state.Fail(state.RefusalCode, Refusals.NotAsked);
+                state.Fail(state.RefusalCode, QueryErrors.NotRun);
             }
 
             // SQLite's error message can push the result over its limit.
@@ -109,7 +109,7 @@ internal static class QueryRun
         Reader reader = state.Reader;
         if (sql.Contains((byte)0))
         {
-            state.Fail(ResultCode.Error, Refusals.Zero);
+            state.Fail(ResultCode.Error, SqlErrors.Standard.NulCharacter);
             return;
         }
 
@@ -127,7 +127,7 @@ internal static class QueryRun
             return;
         }
 
-        if (UnmeteredCallDetector.WhyNot(sql, reader.Rules, isExact: true) is { } unmeteredReason)
+        if (UnmeteredCallDetector.WhyNot(sql, reader.Rules, SqlErrors.Standard, isExact: true) is { } unmeteredReason)
         {
             state.Fail(ResultCode.Error, unmeteredReason);
             return;
@@ -140,7 +140,7 @@ internal static class QueryRun
             SqlCost cost = reader.Measure.First(sql[at..], reader.Costs, out _);
             if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)
             {
-                state.Refuse(ResultCode.TooBig, Refusals.CostlyQuery);
+                state.Refuse(ResultCode.TooBig, QueryErrors.TooExpensive);
                 return;
             }
 
@@ -309,7 +309,7 @@ internal static class QueryRun
         limit ??=
             answer.IsOverLimit ? TooLong(state.Head)
             : ResultCode.Primary(code) == ResultCode.TooBig && valueBytes < FixedSettings.ValueBytesMax
-                ? Refusals.TooManyLongValues(cost.Words, valueBytes)
+                ? SqlErrors.Standard.ValuesTooLarge(cost.Words, valueBytes)
             : null;
         if (limit is not null)
         {
@@ -329,14 +329,18 @@ internal static class QueryRun
     private static string TooLong(SqlQueryHead head) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"the answer would be longer than {head.AnswerBytesMax} bytes; "
+            $"the result would exceed {head.AnswerBytesMax} bytes; "
                 + $"select less data, or raise the result size limit"
         );
 
     private static void Fail(State state, int code)
     {
         Reader reader = state.Reader;
-        (code, string message) = Refusals.Instead(code, reader.Connection.Message, reader.Hooks.Authorizer.Refusal);
+        (code, string message) = SqlErrors.Standard.Translate(
+            code,
+            reader.Connection.Message,
+            reader.Hooks.Authorizer.Refusal
+        );
         switch (ResultCode.Primary(code))
         {
             // Preparing a statement can be interrupted too, because SQLite may have to read the schema.
@@ -347,7 +351,7 @@ internal static class QueryRun
                 state.Refuse(
                     ResultCode.Interrupt,
                     reader.Hooks.BlocksCheckpoint
-                        ? Refusals.InTheWay
+                        ? QueryErrors.BlockedCheckpoint
                         : string.Create(
                             CultureInfo.InvariantCulture,
                             $"the query timed out after {state.Head.TimeMax.TotalSeconds:0.###} s; "
@@ -356,18 +360,18 @@ internal static class QueryRun
                 );
                 break;
             case ResultCode.Full:
-                state.Refuse(code, Refusals.TemporaryFull);
+                state.Refuse(code, QueryErrors.TemporarySpaceExceeded);
                 state.HasLostSnapshot = reader.Connection.IsAutocommit;
                 break;
 
             // Queries are not replicated, so SQLite's allocation limit need not be distinguished from this node running
             // out of memory.
             case ResultCode.NoMemory:
-                state.Refuse(ResultCode.TooBig, Refusals.LargeQuery);
+                state.Refuse(ResultCode.TooBig, QueryErrors.OutOfMemory);
                 state.HasLostSnapshot = reader.Connection.IsAutocommit;
                 break;
             case ResultCode.ReadOnly:
-                state.Fail(code, Refusals.ReadOnly);
+                state.Fail(code, QueryErrors.ReadOnly);
                 break;
             default:
                 FailOrThrow(state, code, message);
@@ -456,7 +460,7 @@ internal static class QueryRun
         internal void GiveBack()
         {
             MustRestart = _emittedBytes == 0;
-            Refuse(ResultCode.Interrupt, Refusals.OthersWait);
+            Refuse(ResultCode.Interrupt, QueryErrors.Preempted);
         }
 
         /// <summary>

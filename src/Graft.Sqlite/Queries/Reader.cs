@@ -33,10 +33,10 @@ internal sealed class Reader : IDisposable
     {
         (Connection, Rules) = (connection, rules);
         Hooks = new ReaderHooks(connection, time);
-        Functions = new MeteredFunctions(connection, functions, isQuery: true, marksSubtypes: true);
+        Functions = new MeteredFunctions(connection, functions, SqlErrors.Standard, isQuery: true, marksSubtypes: true);
         Worker = new SqliteWorker("SQLite reader", inline);
         Answer = new SqlAnswerWriter();
-        Gate = new StatementGate(connection, hidesOwnTables: true);
+        Gate = new StatementGate(connection, SqlErrors.Standard, hidesOwnTables: true);
         try
         {
             SchemaTable.Register(connection);
@@ -89,7 +89,7 @@ internal sealed class Reader : IDisposable
 
     internal StatementCache Cache { get; } = new(CachedStatementsMax);
 
-    internal ParameterBinder Binder { get; } = new();
+    internal ParameterBinder Binder { get; } = new(SqlErrors.Standard);
 
     internal SqlAnswerWriter Answer { get; }
 

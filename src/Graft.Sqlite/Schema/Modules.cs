@@ -92,10 +92,10 @@ internal static class Modules
     internal static bool CanAutoMerge(string sql) => ShadowsOf(sql) == OfFullText;
 
     /// <summary>Returns the reason a function is forbidden in both writes and queries; null if it is allowed.</summary>
-    internal static string? WhyNotCall(ReadOnlySpan<byte> function) =>
+    internal static string? WhyNotCall(ReadOnlySpan<byte> function, SqlErrors errors) =>
         OwnNames.Is(function, "load_extension"u8) || OwnNames.Is(function, "fts3_tokenizer"u8)
-            ? $"{Encoding.UTF8.GetString(function)} {Refusals.Code}"
-        : OwnNames.BeginsWith(function, "geopoly_"u8) ? $"{Encoding.UTF8.GetString(function)} {Refusals.Endless}"
+            ? errors.LoadsCode(Encoding.UTF8.GetString(function))
+        : OwnNames.BeginsWith(function, "geopoly_"u8) ? errors.Uninterruptible(Encoding.UTF8.GetString(function))
         : null;
 
     internal static bool IsAllowed(ReadOnlySpan<byte> name) => Allowed.Contains(Encoding.UTF8.GetString(name));

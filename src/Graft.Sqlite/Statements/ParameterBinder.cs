@@ -3,7 +3,7 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>Holds an item's parameter values and binds them to the item's statements in order.</summary>
-internal sealed class ParameterBinder
+internal sealed class ParameterBinder(SqlErrors errors)
 {
     // A client that expects a single SQLite connection must see the last_insert_rowid() and changes() of its earlier
     // requests. So the server passes those values as parameters of the first item.
@@ -65,7 +65,7 @@ internal sealed class ParameterBinder
             {
                 Code = ResultCode.Range;
                 Message = name.IsEmpty
-                    ? $"parameter {position} has no value: more are used than were given"
+                    ? errors.MissingParameterValue(position)
                     : $"parameter {Encoding.UTF8.GetString(name)} has no value";
                 return false;
             }

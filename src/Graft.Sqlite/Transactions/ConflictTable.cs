@@ -9,7 +9,7 @@ internal static partial class ConflictTable
     private const string Unknown = "unknown";
 
     /// <summary>Returns the name of the table.</summary>
-    /// <param name="message">The conflict message, from <see cref="Refusals"/>.</param>
+    /// <param name="message">The conflict message, from <see cref="SqlErrors"/>.</param>
     /// <param name="calls">The first SQL text of each call in the transaction.</param>
     /// <returns>"unknown" if the table cannot be determined.</returns>
     internal static string Find(string message, IReadOnlyList<string> calls)

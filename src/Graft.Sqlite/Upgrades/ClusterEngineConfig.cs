@@ -110,8 +110,7 @@ internal sealed class ClusterEngineConfig(Engines engines)
 
         return agreed.Value == proposed.Value
             ? null
-            : $"the cluster has agreed on {agreed.Description}, and {proposed.Description} computes otherwise; "
-                + "it takes over once all members were started with it";
+            : session.Errors.DifferentEngine(agreed.Description, proposed.Description);
     }
 
     /// <summary>Records the engine that a node was started with.</summary>
@@ -163,10 +162,10 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// </summary>
     /// <param name="inForce">The fingerprint to be replaced.</param>
     /// <param name="next">The new fingerprint.</param>
-    internal string? WhyNot(string inForce, Fingerprint next) =>
-        _inForce?.Value != inForce ? $"the cluster has agreed on {_inForce?.Description} by now; look again"
-        : !_offers.Values.Any(offered => offered.Value == next.Value)
-            ? $"no node was started with {next.Description}, and each would have to be"
+    /// <param name="errors">The wording of errors.</param>
+    internal string? WhyNot(string inForce, Fingerprint next, SqlErrors errors) =>
+        _inForce?.Value != inForce ? errors.EngineAlreadyChanged(_inForce?.Description)
+        : !_offers.Values.Any(offered => offered.Value == next.Value) ? errors.EngineNotOffered(next.Description)
         : null;
 
     /// <summary>Returns the engine that takes over.</summary>

@@ -44,8 +44,12 @@ internal sealed class EngineUpgrade(
         using (SqliteConnection copy = successor.OpenSuccessor(files.Incoming))
         {
             reason = uses.Find(sql => CodeOf(copy, sql) != ResultCode.Ok) is { } failingSql
-                ? $"SQLite {next.Library.Version} can't take over from {session.Connection.Library.Version}: "
-                    + $"'{failingSql}' would fail: {copy.Message}. Drop what it lacks, or stay with what is in force"
+                ? session.Errors.EngineIncompatible(
+                    session.Connection.Library.Version,
+                    next.Library.Version,
+                    failingSql,
+                    copy.Message
+                )
                 : null;
             if (reason is null)
             {

@@ -43,8 +43,7 @@ internal static class StaleIndexes
         }
         catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, fileFailed: false))
         {
-            return $"an index of {currentTable} can't be built anew: {exception.Message}. "
-                + "Change the rows, or drop the index";
+            return SqlErrors.For(before).StaleIndex(currentTable, exception.Message);
         }
         finally
         {

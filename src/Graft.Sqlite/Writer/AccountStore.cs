@@ -52,7 +52,7 @@ internal sealed class AccountStore
     internal string? Apply(WriterSession session, AccountChange change, in AppliedAt at)
     {
         AccountList list = Current;
-        if (Refuse(list, change) is { } reason)
+        if (Refuse(list, change, session.Errors) is { } reason)
         {
             return reason;
         }
@@ -86,25 +86,21 @@ internal sealed class AccountStore
         };
     }
 
-    private static string? Refuse(AccountList list, AccountChange change) =>
+    private static string? Refuse(AccountList list, AccountChange change, SqlErrors errors) =>
         change switch
         {
-            _ when change.Expected != list.Revision =>
-                "the accounts were changed by somebody else meanwhile; look at them again",
+            _ when change.Expected != list.Revision => errors.AccountsChanged,
             AccountChange.Put set when list.Accounts.Count >= EachMax && !list.Accounts.ContainsKey(set.Name) =>
-                $"there are {EachMax} accounts, as many as may be",
-            AccountChange.Remove remove when !list.Accounts.ContainsKey(remove.Name) =>
-                $"there is no user {remove.Name}",
-            AccountChange.AddToken add when !list.Accounts.ContainsKey(add.Token.User) =>
-                $"there is no user {add.Token.User}",
-            AccountChange.AddToken add when list.Tokens.ContainsKey(add.Token.Id) =>
-                $"there is a token {add.Token.Id} already",
+                errors.TooManyUsers(EachMax),
+            AccountChange.Remove remove when !list.Accounts.ContainsKey(remove.Name) => errors.NoSuchUser(remove.Name),
+            AccountChange.AddToken add when !list.Accounts.ContainsKey(add.Token.User) => errors.NoSuchUser(
+                add.Token.User
+            ),
+            AccountChange.AddToken add when list.Tokens.ContainsKey(add.Token.Id) => errors.TokenExists(add.Token.Id),
             AccountChange.AddToken add when add.Token.Secret is null || add.Token.Note.Length > NoteCharactersMax =>
-                $"a token has a secret, and a note of at most {NoteCharactersMax} characters",
-            AccountChange.AddToken when list.Tokens.Count >= EachMax =>
-                $"there are {EachMax} tokens, as many as may be; revoke some",
-            AccountChange.RevokeToken revoke when !list.Tokens.ContainsKey(revoke.Id) =>
-                $"there is no token {revoke.Id}",
+                errors.InvalidToken(NoteCharactersMax),
+            AccountChange.AddToken when list.Tokens.Count >= EachMax => errors.TooManyTokens(EachMax),
+            AccountChange.RevokeToken revoke when !list.Tokens.ContainsKey(revoke.Id) => errors.NoSuchToken(revoke.Id),
             _ => null,
         };
 

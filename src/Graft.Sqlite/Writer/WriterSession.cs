@@ -58,6 +58,7 @@ internal sealed class WriterSession : IDisposable
         Functions = new MeteredFunctions(
             connection,
             factory.OpenFunctions(entryClock: true),
+            Errors,
             isQuery: false,
             Rules.MarksSubtypes,
             Rules.HasDecimals,
@@ -114,6 +115,8 @@ internal sealed class WriterSession : IDisposable
 
     /// <summary>The active rule set, used to authorize, meter and apply statements.</summary>
     internal SqlRules Rules { get; }
+
+    internal SqlErrors Errors => SqlErrors.For(Rules);
 
     /// <inheritdoc cref="DeferredKeys.AreEnforced"/>
     internal bool EnforcesForeignKeys => DeferredKeys.AreEnforced;

@@ -164,6 +164,7 @@ test('A rejected restore reports the reason', () => {
 test('A corrupt file gets recovery advice instead of a list of pages', () => {
   const failure = 'the database is damaged: *** in database main *** Tree 2 page 2 cell 248: invalid page number 7';
   assert.match(explain(failure, 'shop.db'), /^shop\.db is corrupt.*sqlite3 shop\.db \.recover > rescued\.sql$/);
+  assert.equal(explain(failure.replace('damaged', 'corrupt'), 'shop.db'), explain(failure, 'shop.db'));
   assert.equal(explain('no such table: y', 'shop.sql'), 'no such table: y');
 });
 

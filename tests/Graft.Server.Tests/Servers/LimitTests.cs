@@ -39,10 +39,7 @@ public sealed class LimitTests : IAsyncLifetime
 
     [Theory]
     [InlineData("max_rows=2", "the query has more than 2 rows; add a LIMIT clause, or raise the row limit")]
-    [InlineData(
-        "max_bytes=600",
-        "the answer would be longer than 600 bytes; select less data, or raise the result size limit"
-    )]
+    [InlineData("max_bytes=600", "the result would exceed 600 bytes; select less data, or raise the result size limit")]
     public async Task An_oversized_result_does_not_affect_other_queries(string limit, string why)
     {
         string many = $"SELECT '{new string('x', 400)}' UNION ALL SELECT 2 UNION ALL SELECT '{new string('y', 400)}'";
@@ -62,8 +59,7 @@ public sealed class LimitTests : IAsyncLifetime
     [Fact]
     public async Task A_rejected_write_reports_the_error_in_its_results() =>
         Assert.Matches(
-            """^200 \{"results":\[\{"error":"(the request began a transaction and didn't end it["""
-                + """^"]*)"\}\],"error":"\1"\}$""",
+            """^200 \{"results":\[\{"error":"(BEGIN without COMMIT[^"]*)"\}\],"error":"\1"\}$""",
             await Client.PostAsync("/db/execute", """["BEGIN"]""")
         );
 

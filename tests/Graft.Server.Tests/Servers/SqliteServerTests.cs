@@ -132,8 +132,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
         const string Request =
             """["INSERT INTO t VALUES (1)",["SELECT a FROM t",{"$expected_rows":2}],"INSERT INTO t VALUES (2)"]""";
         Assert.Equal(
-            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"the number of rows is 1, and 2 was """
-                + """expected. Nothing of the request has taken effect","expected_rows":2,"actual_rows":1}]}""",
+            """200 {"results":[{"last_insert_id":1,"rows_affected":1},{"error":"expected a row count of 2, but it """
+                + """was 1. Nothing was applied","expected_rows":2,"actual_rows":1}]}""",
             await Client.PostAsync(path, Request)
         );
         string rows = await Client.GetAsync("/db/query?q=SELECT+count(*)+FROM+t");
@@ -550,12 +550,12 @@ public sealed class SqliteServerTests : IAsyncLifetime
         "SQLite format 3\0"u8.CopyTo(broken);
 
         Assert.StartsWith(
-            """400 {"results":[],"error":"the database is damaged""",
+            """400 {"results":[],"error":"the database is corrupt""",
             await Client.SendBytesAsync("/db/load", broken),
             StringComparison.Ordinal
         );
         Assert.StartsWith(
-            """400 {"results":[],"error":"the database is damaged""",
+            """400 {"results":[],"error":"the database is corrupt""",
             await Client.SendBytesAsync("/boot", broken),
             StringComparison.Ordinal
         );

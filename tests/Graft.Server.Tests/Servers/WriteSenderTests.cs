@@ -63,7 +63,7 @@ public sealed class WriteSenderTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("remove", "there is no user ada any more")]
+    [InlineData("remove", "user ada no longer exists")]
     [InlineData("revoke", "was revoked")]
     [InlineData("password", "the password of ada has changed")]
     [InlineData("demote", "ada no longer has the permissions")]
@@ -115,7 +115,7 @@ public sealed class WriteSenderTests : IAsyncLifetime
 
         await _cluster.SetAsync("ada");
 
-        Assert.Contains("without a login", await InsertAsync(sender), StringComparison.Ordinal);
+        Assert.Contains("without credentials", await InsertAsync(sender), StringComparison.Ordinal);
     }
 
     [Fact]

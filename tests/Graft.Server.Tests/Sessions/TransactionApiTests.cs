@@ -27,7 +27,7 @@ public sealed class TransactionApiTests
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "over HTTP POST /api/v1/transactions/commit",
+            "over HTTP, use POST /api/v1/transactions/commit",
             await server.Client.PostAsync($"/db/execute?tx={name}", """["COMMIT"]"""),
             StringComparison.Ordinal
         );

@@ -155,7 +155,8 @@ internal static class Agreement
             if (!actual[i].IsEmpty && !expected[i].Span.SequenceEqual(actual[i].Span))
             {
                 Assert.Fail(
-                    $"{who}: the answer to request {i + 1} is another.\n{Describe(script[i])}\n--- in a batch of its own\n{Describe(expected[i])}\n--- {who}\n{Describe(actual[i])}"
+                    $"{who}: the answer to request {i + 1} is another.\n{Describe(script[i])}\n--- in a batch of "
+                        + $"its own\n{Describe(expected[i])}\n--- {who}\n{Describe(actual[i])}"
                 );
             }
         }
@@ -175,7 +176,9 @@ internal static class Agreement
             '\n',
             request
                 .Statements.Select(static statement =>
-                    $"  {statement.Sql} [{string.Join(", ", statement.Parameters.Select(static value => $"{value.Name}={value.Value}"))}]"
+                    $"  {statement.Sql} ["
+                    + string.Join(", ", statement.Parameters.Select(static value => $"{value.Name}={value.Value}"))
+                    + "]"
                 )
                 .Prepend(request.AllOrNothing ? "all or nothing:" : "each by itself:")
         );
@@ -206,12 +209,15 @@ internal static class Agreement
     }
 
     private const string TablesQuery =
-        "SELECT name FROM sqlite_master WHERE type='table' AND substr(name, 1, 7)<>'_graft_' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY name";
+        "SELECT name FROM sqlite_master WHERE type='table' AND substr(name, 1, 7)<>'_graft_' AND sql NOT LIKE "
+        + "'CREATE VIRTUAL%' ORDER BY name";
     private const string SchemaQuery =
-        "SELECT type||' '||name||': '||coalesce(sql, '') FROM sqlite_master WHERE substr(name, 1, 7)<>'_graft_' ORDER BY type, name";
+        "SELECT type||' '||name||': '||coalesce(sql, '') FROM sqlite_master WHERE substr(name, 1, 7)<>'_graft_' "
+        + "ORDER BY type, name";
 
     private static string RowsQuery(string table, IEnumerable<string> columns) =>
-        $"SELECT '{table}: '||{string.Join("||','||", columns.Select(static column => $"quote(\"{column}\")"))} FROM \"{table}\"";
+        $"SELECT '{table}: '||{string.Join("||','||", columns.Select(static column => $"quote(\"{column}\")"))} "
+        + $"FROM \"{table}\"";
 
     private static string ColumnsQuery(string table) => $"SELECT name FROM pragma_table_info('{table}')";
 

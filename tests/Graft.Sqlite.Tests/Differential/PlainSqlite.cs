@@ -9,7 +9,7 @@ internal sealed class PlainSqlite : IDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-plain-").FullName;
     private readonly ConnectionFactory _factory;
     private readonly WriterSession _session;
-    private readonly ParameterBinder _binder = new();
+    private readonly ParameterBinder _binder = new(SqlErrors.Standard);
     private readonly SqlAnswerWriter _answer = new();
     private readonly SqlTokens _tokens = new(isExact: true);
     private int _results;
@@ -94,7 +94,7 @@ internal sealed class PlainSqlite : IDisposable
                 && _binder.HasUnused()
             )
             {
-                Fail(items.Item, ResultCode.Range, Refusals.UnusedValues);
+                Fail(items.Item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
             }
         }
 
@@ -149,7 +149,7 @@ internal sealed class PlainSqlite : IDisposable
     {
         if (sql.Contains((byte)0))
         {
-            Fail(item, ResultCode.Error, Refusals.Zero);
+            Fail(item, ResultCode.Error, SqlErrors.Standard.NulCharacter);
             return;
         }
 
@@ -158,10 +158,10 @@ internal sealed class PlainSqlite : IDisposable
             SqlFailure? refused = _results < answered.Results.Count ? answered.Results[_results] as SqlFailure : null;
             bool isRefused =
                 refused is not null
-                && (refused.Code == ResultCode.Authorization || refused.Message == Refusals.VacuumAmong);
+                && (refused.Code == ResultCode.Authorization || refused.Message == SqlErrors.Standard.VacuumNotAlone);
 
             _session.Measure.LengthOf(rest, out bool isEmpty);
-            if (refused?.Message == Refusals.DeferredTooLate && !isEmpty)
+            if (refused?.Message == SqlErrors.Standard.DeferPragmaTooLate && !isEmpty)
             {
                 // This pragma takes effect when prepared, and reverting it makes SQLite forget pending foreign key
                 // violations (seed 2868 committed them).
@@ -178,7 +178,10 @@ internal sealed class PlainSqlite : IDisposable
                 if (isRefused && (statement is not null || code != ResultCode.Ok))
                 {
                     Fail(item, refused!.Code, refused.Message);
-                    if (refused.Message != Refusals.VacuumAmong && refused.Message != Refusals.Explain)
+                    if (
+                        refused.Message != SqlErrors.Standard.VacuumNotAlone
+                        && refused.Message != SqlErrors.Standard.ExplainInWrite
+                    )
                     {
                         return;
                     }
@@ -309,7 +312,7 @@ internal sealed class PlainSqlite : IDisposable
         _answer.WriteFailure(
             item,
             code,
-            System.Text.Encoding.UTF8.GetBytes(Refusals.Instead(code, message, refusal: null).Message)
+            System.Text.Encoding.UTF8.GetBytes(SqlErrors.Standard.Translate(code, message, refusal: null).Message)
         );
     }
 }

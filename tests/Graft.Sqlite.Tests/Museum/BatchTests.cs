@@ -24,9 +24,12 @@ public sealed class BatchTests
         SqlRequest[] script =
         [
             TestDatabase.Request(
-                "CREATE TABLE t(id INTEGER PRIMARY KEY, x UNIQUE DEFAULT (random())); CREATE TABLE r(x); INSERT INTO t(x) VALUES (1), (2);"
-                    + " CREATE TRIGGER tr BEFORE INSERT ON r BEGIN INSERT INTO t(x) VALUES (random()); SELECT CASE new.x WHEN 'ROLLBACK' THEN RAISE(ROLLBACK, 'no')"
-                    + " WHEN 'ABORT' THEN RAISE(ABORT, 'no') WHEN 'FAIL' THEN RAISE(FAIL, 'no') ELSE RAISE(IGNORE) END; END"
+                "CREATE TABLE t(id INTEGER PRIMARY KEY, x UNIQUE DEFAULT (random())); CREATE TABLE r(x); "
+                    + "INSERT INTO t(x) VALUES (1), (2);"
+                    + " CREATE TRIGGER tr BEFORE INSERT ON r BEGIN INSERT INTO t(x) VALUES (random()); "
+                    + "SELECT CASE new.x WHEN 'ROLLBACK' THEN RAISE(ROLLBACK, 'no')"
+                    + " WHEN 'ABORT' THEN RAISE(ABORT, 'no') WHEN 'FAIL' THEN RAISE(FAIL, 'no') ELSE "
+                    + "RAISE(IGNORE) END; END"
             ),
             TestDatabase.Request("INSERT INTO t DEFAULT VALUES"),
             TestDatabase.Request(
@@ -36,7 +39,8 @@ public sealed class BatchTests
                 $"BEGIN; INSERT INTO t(x) VALUES (20); {conflict}; {State}; INSERT INTO t(x) VALUES (21)"
             ),
             TestDatabase.Request(
-                $"BEGIN; INSERT INTO t(x) VALUES (30); {conflict}; {State}; INSERT INTO t(x) VALUES (31); COMMIT; {State}"
+                $"BEGIN; INSERT INTO t(x) VALUES (30); {conflict}; {State}; INSERT INTO t(x) VALUES (31); "
+                    + $"COMMIT; {State}"
             ),
             TestDatabase.Request($"INSERT INTO t(x) VALUES (40); {conflict}; INSERT INTO t(x) VALUES (41)") with
             {
@@ -60,7 +64,8 @@ public sealed class BatchTests
         string[] answers = await Agreement.OfAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x)",
             "INSERT OR FAIL INTO t(x) VALUES (1), (json_array(x'ff'))",
-            "INSERT OR FAIL INTO t(x) VALUES (2), (json_array(x'ff')); INSERT INTO t(x) VALUES (3); SELECT changes(), total_changes()",
+            "INSERT OR FAIL INTO t(x) VALUES (2), (json_array(x'ff')); INSERT INTO t(x) VALUES (3); "
+                + "SELECT changes(), total_changes()",
             "BEGIN; INSERT OR FAIL INTO t(x) VALUES (4), (json_array(x'ff')); COMMIT",
             "SELECT x FROM t WHERE x <> 4"
         );
@@ -104,11 +109,16 @@ public sealed class BatchTests
     public async Task TriggersCountWhatTheirStatementsHaveChangedAsync()
     {
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(id INTEGER PRIMARY KEY, x); CREATE TABLE log(at, own, total); CREATE VIEW v AS SELECT * FROM t;"
-                + " CREATE TRIGGER tt AFTER INSERT ON t BEGIN INSERT INTO log VALUES ('t', changes(), total_changes()); END;"
-                + " CREATE TRIGGER tv INSTEAD OF INSERT ON v BEGIN INSERT INTO log VALUES ('v', changes(), total_changes()); INSERT OR IGNORE INTO t VALUES (1, 1);"
-                + " INSERT INTO log VALUES ('ignored', changes(), total_changes()); INSERT INTO t(x) VALUES (2), (3); INSERT INTO log VALUES ('two', changes(), total_changes()); END",
-            "INSERT INTO t VALUES (1, 1); UPDATE t SET x=2; INSERT INTO t(x) VALUES (4), (5), (6); INSERT INTO v(x) VALUES (1)",
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, x); CREATE TABLE log(at, own, total); "
+                + "CREATE VIEW v AS SELECT * FROM t;"
+                + " CREATE TRIGGER tt AFTER INSERT ON t BEGIN INSERT INTO log VALUES ('t', changes(), "
+                + "total_changes()); END;"
+                + " CREATE TRIGGER tv INSTEAD OF INSERT ON v BEGIN INSERT INTO log VALUES ('v', changes(), "
+                + "total_changes()); INSERT OR IGNORE INTO t VALUES (1, 1);"
+                + " INSERT INTO log VALUES ('ignored', changes(), total_changes()); INSERT INTO t(x) VALUES (2), "
+                + "(3); INSERT INTO log VALUES ('two', changes(), total_changes()); END",
+            "INSERT INTO t VALUES (1, 1); UPDATE t SET x=2; INSERT INTO t(x) VALUES (4), (5), (6); "
+                + "INSERT INTO v(x) VALUES (1)",
             "SELECT at, own FROM log WHERE at <> 't'"
         );
         Assert.Equal("'v'|3\n'ignored'|0\n'two'|2", answers[^1]);
@@ -135,7 +145,8 @@ public sealed class BatchTests
     [Fact]
     public async Task Rows_kept_by_FAIL_are_checked_against_foreign_keys() =>
         await Agreement.OfAsync(
-            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p(id) DEFERRABLE INITIALLY DEFERRED)",
+            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p(id) "
+                + "DEFERRABLE INITIALLY DEFERRED)",
             "INSERT INTO c VALUES (1, NULL)",
             "INSERT OR FAIL INTO c VALUES (2, 99), (1, NULL); INSERT INTO c VALUES (3, NULL)",
             "SELECT * FROM c",
@@ -148,11 +159,14 @@ public sealed class BatchTests
     public async Task DeferringForeignKeysEndsWithItsTransactionAsync() =>
         await Agreement.OfAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p(id))",
-            "PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (1); PRAGMA defer_foreign_keys; INSERT OR FAIL INTO c VALUES (2)",
-            "BEGIN; PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (3); INSERT INTO p VALUES (3); COMMIT; PRAGMA defer_foreign_keys; INSERT INTO c VALUES (4)",
+            "PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (1); PRAGMA defer_foreign_keys; "
+                + "INSERT OR FAIL INTO c VALUES (2)",
+            "BEGIN; PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (3); INSERT INTO p VALUES (3); COMMIT; "
+                + "PRAGMA defer_foreign_keys; INSERT INTO c VALUES (4)",
             "BEGIN; PRAGMA defer_foreign_keys=ON; ROLLBACK; PRAGMA defer_foreign_keys",
             "PRAGMA defer_foreign_keys",
-            "BEGIN; PRAGMA defer_foreign_keys=1; INSERT INTO c VALUES (5); COMMIT; INSERT INTO p VALUES (5); COMMIT; PRAGMA defer_foreign_keys",
+            "BEGIN; PRAGMA defer_foreign_keys=1; INSERT INTO c VALUES (5); COMMIT; INSERT INTO p VALUES (5); "
+                + "COMMIT; PRAGMA defer_foreign_keys",
             "SELECT * FROM c"
         );
 
@@ -237,11 +251,16 @@ public sealed class BatchTests
     {
         string[] answers = await Agreement.OfAsync(
             "CREATE TABLE doc(id INTEGER PRIMARY KEY, body)",
-            "CREATE VIRTUAL TABLE f5 USING fts5(body, content=doc, content_rowid=id); CREATE VIRTUAL TABLE f4 USING fts4(body)",
+            "CREATE VIRTUAL TABLE f5 USING fts5(body, content=doc, content_rowid=id); "
+                + "CREATE VIRTUAL TABLE f4 USING fts4(body)",
             "CREATE VIRTUAL TABLE r USING rtree(id, x0, x1, +note); CREATE VIRTUAL TABLE v USING fts5vocab(f5, row)",
-            "CREATE TRIGGER d1 AFTER INSERT ON doc BEGIN INSERT INTO f5(rowid, body) VALUES (new.id, new.body); INSERT INTO f4(docid, body) VALUES (new.id, new.body); INSERT INTO r VALUES (new.id, new.id, new.id + 1, new.body); END",
-            "CREATE TRIGGER d2 AFTER DELETE ON doc BEGIN INSERT INTO f5(f5, rowid, body) VALUES ('delete', old.id, old.body); DELETE FROM f4 WHERE docid=old.id; DELETE FROM r WHERE id=old.id; END",
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60) INSERT INTO doc SELECT i, 'w' || (abs(random()) % 30) || ' w' || (i % 7) FROM n",
+            "CREATE TRIGGER d1 AFTER INSERT ON doc BEGIN INSERT INTO f5(rowid, body) VALUES (new.id, new.body); "
+                + "INSERT INTO f4(docid, body) VALUES (new.id, new.body); "
+                + "INSERT INTO r VALUES (new.id, new.id, new.id + 1, new.body); END",
+            "CREATE TRIGGER d2 AFTER DELETE ON doc BEGIN INSERT INTO f5(f5, rowid, body) VALUES ('delete', old.id, "
+                + "old.body); DELETE FROM f4 WHERE docid=old.id; DELETE FROM r WHERE id=old.id; END",
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60) INSERT INTO doc SELECT i, "
+                + "'w' || (abs(random()) % 30) || ' w' || (i % 7) FROM n",
             "DELETE FROM doc WHERE id % 5 = 0; INSERT INTO doc(body) VALUES ('w1 last')",
             "INSERT OR ROLLBACK INTO doc VALUES (500, 'w1 w2'), (1, 'twice')",
             "SELECT rowid FROM f5 WHERE f5 MATCH 'w1 OR last' ORDER BY rank, rowid",
@@ -249,7 +268,8 @@ public sealed class BatchTests
             "SELECT id, note FROM r WHERE x0 > 40 ORDER BY id",
             "SELECT * FROM v ORDER BY term LIMIT 5",
             "ANALYZE; SELECT tbl, idx, stat FROM sqlite_stat1 ORDER BY tbl, idx",
-            "DROP TABLE f4; INSERT INTO doc(body) VALUES ('fails'); DROP TRIGGER d1; INSERT INTO doc(body) VALUES ('works')"
+            "DROP TABLE f4; INSERT INTO doc(body) VALUES ('fails'); DROP TRIGGER d1; "
+                + "INSERT INTO doc(body) VALUES ('works')"
         );
         Assert.DoesNotContain(answers[..^2], static answer =>
             answer.Contains("error", StringComparison.Ordinal) && !answer.Contains("UNIQUE", StringComparison.Ordinal)
@@ -271,7 +291,8 @@ public sealed class BatchTests
                 TestDatabase.Request("INSERT INTO f(rowid, x) VALUES (4, 'a b'), (9, 'c')"),
                 TestDatabase.Request("INSERT INTO f(f) VALUES ('optimize')"),
                 TestDatabase.Request(
-                    "INSERT INTO f(rowid, x) VALUES (5, 'd'); INSERT INTO f(f) VALUES ('optimize'); INSERT INTO f(f) VALUES ('integrity-check'); SELECT last_insert_rowid()"
+                    "INSERT INTO f(rowid, x) VALUES (5, 'd'); INSERT INTO f(f) VALUES ('optimize'); "
+                        + "INSERT INTO f(f) VALUES ('integrity-check'); SELECT last_insert_rowid()"
                 ),
                 TestDatabase.Request("INSERT INTO f(f) VALUES ('rebuild')"),
             ],
@@ -299,10 +320,12 @@ public sealed class BatchTests
         SqlRequest[] script =
         [
             TestDatabase.Request(
-                "CREATE TABLE t(a, b, c); CREATE INDEX ia ON t(a); CREATE INDEX ib ON t(b); CREATE TABLE u(a, b); CREATE INDEX ua ON u(a); CREATE TABLE fires(x)"
+                "CREATE TABLE t(a, b, c); CREATE INDEX ia ON t(a); CREATE INDEX ib ON t(b); CREATE TABLE u(a, b); "
+                    + "CREATE INDEX ua ON u(a); CREATE TABLE fires(x)"
             ),
             TestDatabase.Request(
-                "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) INSERT INTO t SELECT i % 3, -i, i FROM n"
+                "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) INSERT INTO t SELECT "
+                    + "i % 3, -i, i FROM n"
             ),
             TestDatabase.Request("INSERT INTO u SELECT a, b FROM t WHERE c < 9"),
             TestDatabase.Request("ANALYZE"),
@@ -337,10 +360,12 @@ public sealed class BatchTests
             TestDatabase.Request("SELECT * FROM a"),
             TestDatabase.Request("CREATE TABLE a(y, z); INSERT INTO a VALUES (1, 2)"),
             TestDatabase.Request(
-                "BEGIN; DROP TABLE t; CREATE TABLE t(other, columns); INSERT INTO t VALUES (1, 2); ROLLBACK; INSERT INTO t VALUES (3)"
+                "BEGIN; DROP TABLE t; CREATE TABLE t(other, columns); INSERT INTO t VALUES (1, 2); ROLLBACK; "
+                    + "INSERT INTO t VALUES (3)"
             ),
             TestDatabase.Request(
-                "ALTER TABLE a RENAME COLUMN z TO w; ALTER TABLE a ADD COLUMN v DEFAULT 7; ALTER TABLE a RENAME TO b; SELECT * FROM b"
+                "ALTER TABLE a RENAME COLUMN z TO w; ALTER TABLE a ADD COLUMN v DEFAULT 7; "
+                    + "ALTER TABLE a RENAME TO b; SELECT * FROM b"
             ),
             TestDatabase.Request(
                 "CREATE VIEW q AS SELECT w + v AS s FROM b; ALTER TABLE b DROP COLUMN y; SELECT * FROM q"
@@ -377,7 +402,8 @@ public sealed class BatchTests
                 SqlValue.FromText("1e400"),
             }.Select(static value =>
                 TestDatabase.Request(
-                    "INSERT INTO t VALUES (?1, ?1, ?1, ?1, ?1) RETURNING *, typeof(a), length(a), quote(s), a + 0, r || ''",
+                    "INSERT INTO t VALUES (?1, ?1, ?1, ?1, ?1) RETURNING *, typeof(a), length(a), quote(s), "
+                        + "a + 0, r || ''",
                     value
                 )
             ),

@@ -41,10 +41,12 @@ public sealed class DivergenceTests
     public async Task Modern_sql_features_behave_as_in_sqlite()
     {
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(id INTEGER PRIMARY KEY, doc TEXT NOT NULL, at INT DEFAULT (unixepoch())) STRICT; CREATE TABLE u(id INT, CHECK (id IS NOT \"none\"))",
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, doc TEXT NOT NULL, at INT DEFAULT (unixepoch())) STRICT; "
+                + "CREATE TABLE u(id INT, CHECK (id IS NOT \"none\"))",
             "INSERT INTO t(doc) VALUES ('{\"a\":[1,2]}'), (json_set('{}', '$.a', unixepoch('now', '+1 day')))",
             "INSERT INTO t(id, doc) VALUES (3, x'00')",
-            "SELECT doc ->> '$.a', at > 0, concat(\"text\", floor(2.5), sqrt(4)) FROM u RIGHT JOIN t ON u.id = t.id ORDER BY t.id LIMIT 1",
+            "SELECT doc ->> '$.a', at > 0, concat(\"text\", floor(2.5), sqrt(4)) FROM u RIGHT JOIN t ON u.id = t.id "
+                + "ORDER BY t.id LIMIT 1",
             "SELECT jsonb_patch(jsonb('{\"a\":1}'), '{\"b\":2}') ->> 'b'"
         );
         Assert.Equal("error 3091: cannot store BLOB value in TEXT column t.doc", answers[2]);
@@ -225,7 +227,7 @@ public sealed class DivergenceTests
         await database.ExecuteAsync("CREATE TABLE t(x)");
 
         Assert.Contains(
-            "last digits differ between machines",
+            "last digits can differ between machines",
             (await database.ExecuteAsync($"INSERT INTO t VALUES ({expression})")).FirstFailure!.Message,
             StringComparison.Ordinal
         );
@@ -264,7 +266,8 @@ public sealed class DivergenceTests
     public async Task DefaultsAreComputedForEachRowAsync()
     {
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(id INTEGER PRIMARY KEY, at DEFAULT CURRENT_TIMESTAMP, made DEFAULT (datetime('now')), r DEFAULT (random()), b DEFAULT (randomblob(4)))",
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, at DEFAULT CURRENT_TIMESTAMP, made DEFAULT (datetime('now')), r "
+                + "DEFAULT (random()), b DEFAULT (randomblob(4)))",
             "INSERT INTO t(id) VALUES (1), (2)",
             "INSERT INTO t DEFAULT VALUES",
             "SELECT count(DISTINCT r), count(DISTINCT b), count(DISTINCT at), min(at)=min(made) FROM t"
@@ -277,7 +280,8 @@ public sealed class DivergenceTests
     {
         string[] answers = await Agreement.OfAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, r); CREATE TABLE log(at DEFAULT (strftime('%f')), r)",
-            "CREATE TRIGGER tr AFTER INSERT ON t BEGIN UPDATE t SET r=random() WHERE id=new.id; INSERT INTO log(r) SELECT r FROM t ORDER BY random(); END",
+            "CREATE TRIGGER tr AFTER INSERT ON t BEGIN UPDATE t SET r=random() WHERE id=new.id; "
+                + "INSERT INTO log(r) SELECT r FROM t ORDER BY random(); END",
             "CREATE VIEW v AS SELECT random() AS r, datetime('now') AS at FROM t",
             "INSERT INTO t(id) VALUES (1), (2)",
             "INSERT INTO t(id) SELECT id + 2 FROM t",
@@ -341,10 +345,12 @@ public sealed class DivergenceTests
     public async Task LocalTimeIsUtcOnEachMachineAsync()
     {
         string[] answers = await Agreement.OfAsync(
-            "CREATE TABLE t(a, b DEFAULT (datetime('now', 'localtime')), c); CREATE TRIGGER r AFTER INSERT ON t BEGIN UPDATE t SET c=strftime('%s', 'now', 'localtime') WHERE rowid=new.rowid; END",
+            "CREATE TABLE t(a, b DEFAULT (datetime('now', 'localtime')), c); CREATE TRIGGER r AFTER INSERT ON t "
+                + "BEGIN UPDATE t SET c=strftime('%s', 'now', 'localtime') WHERE rowid=new.rowid; END",
             "INSERT INTO t(a) VALUES (datetime('now'))",
             "SELECT a=b, c=strftime('%s', a) FROM t",
-            "SELECT datetime('2001-07-03 12:34:56', 'localtime'), datetime('1900-02-03 23:59:59', 'utc'), strftime('%f', 2453000.987654321, 'localtime')=strftime('%f', 2453000.987654321)"
+            "SELECT datetime('2001-07-03 12:34:56', 'localtime'), datetime('1900-02-03 23:59:59', 'utc'), "
+                + "strftime('%f', 2453000.987654321, 'localtime')=strftime('%f', 2453000.987654321)"
         );
         Assert.Equal("1|1", answers[2]);
         Assert.Equal("'2001-07-03 12:34:56'|'1900-02-03 23:59:59'|1", answers[3]);
@@ -356,7 +362,8 @@ public sealed class DivergenceTests
         const string State = "SELECT changes(), total_changes(), last_insert_rowid()";
         string[] answers = await Agreement.OfAsync(
             State,
-            "CREATE TABLE t(id INTEGER PRIMARY KEY, x DEFAULT (changes() || '/' || total_changes() || '/' || last_insert_rowid()))",
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, x DEFAULT (changes() || '/' || total_changes() || '/' || "
+                + "last_insert_rowid()))",
             $"INSERT INTO t(id) VALUES (7), (9); {State}; UPDATE t SET x=total_changes(); {State}",
             State,
             $"INSERT INTO t(id) VALUES (11); INSERT INTO t(id) VALUES (11); {State}",
@@ -394,7 +401,8 @@ public sealed class DivergenceTests
             );
             script.Add(
                 TestDatabase.Request(
-                    $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {100 + (i * 50)}) SELECT count(*) FROM n"
+                    $"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {100 + (i * 50)}) "
+                        + "SELECT count(*) FROM n"
                 ) with
                 {
                     StepBudget = 10_000,
@@ -451,7 +459,8 @@ public sealed class DivergenceTests
     [Theory]
     [InlineData("INSERT INTO t(rowid, x) VALUES (9223372036854775807, 1)")]
     [InlineData(
-        "INSERT INTO t(rowid, x) VALUES (9223372036854775806, 1); INSERT INTO t(x) VALUES (2); INSERT INTO t(x) VALUES (3)"
+        "INSERT INTO t(rowid, x) VALUES (9223372036854775806, 1); INSERT INTO t(x) VALUES (2); "
+            + "INSERT INTO t(x) VALUES (3)"
     )]
     [InlineData("INSERT INTO t(x) VALUES (1); UPDATE t SET rowid=9223372036854775807")]
     [InlineData("REPLACE INTO a(id) VALUES (9223372036854775807)")]
@@ -464,12 +473,15 @@ public sealed class DivergenceTests
     {
         string[] answers = await Agreement.OfAsync(
             "CREATE TABLE t(x); CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); CREATE TABLE fires(x)",
-            "CREATE TRIGGER tr AFTER INSERT ON fires BEGIN INSERT INTO t(rowid, x) VALUES (9223372036854775807, 1); END",
-            "CREATE VIRTUAL TABLE f4 USING fts4(x); CREATE VIRTUAL TABLE f5 USING fts5(x); CREATE VIRTUAL TABLE r USING rtree(id, a, b)",
+            "CREATE TRIGGER tr AFTER INSERT ON fires BEGIN INSERT INTO t(rowid, x) VALUES "
+                + "(9223372036854775807, 1); END",
+            "CREATE VIRTUAL TABLE f4 USING fts4(x); CREATE VIRTUAL TABLE f5 USING fts5(x); "
+                + "CREATE VIRTUAL TABLE r USING rtree(id, a, b)",
             sql,
-            "SELECT (SELECT count(*) FROM t) + (SELECT count(*) FROM a) + (SELECT count(*) FROM f4) + (SELECT count(*) FROM f5) + (SELECT count(*) FROM r)"
+            "SELECT (SELECT count(*) FROM t) + (SELECT count(*) FROM a) + (SELECT count(*) FROM f4) + (SELECT "
+                + "count(*) FROM f5) + (SELECT count(*) FROM r)"
         );
-        Assert.StartsWith("refused 19: a row with the highest rowid", answers[3], StringComparison.Ordinal);
+        Assert.StartsWith("refused 19: the maximum rowid", answers[3], StringComparison.Ordinal);
         Assert.Equal("0", answers[4]);
     }
 }

@@ -168,7 +168,7 @@ public sealed class AnswersInPiecesTests
                     await pieces.MoveNextAsync()
                 );
 
-                Assert.StartsWith("The rest of the answer is lost", failed.Message, StringComparison.Ordinal);
+                Assert.StartsWith("The rest of the result is lost", failed.Message, StringComparison.Ordinal);
                 await Task.Delay(TimeSpan.FromSeconds(61), world.World.Time, CancellationToken.None);
                 Assert.Equal(0, at("b").Machine.Remote.PagedResultCount);
             }

@@ -255,7 +255,7 @@ public sealed class GeneratedIdTests
             Assert.Equal("4", transaction.Execute("INSERT INTO t(a) VALUES ('mine') RETURNING id"));
             await database.ExecuteAsync("INSERT INTO t(a) VALUES ('theirs')");
             Assert.Contains(
-                "have inserted rows into t with the ids",
+                "inserted rows into t with the ids",
                 await transaction.CommitAsync(),
                 StringComparison.Ordinal
             );
@@ -473,9 +473,9 @@ public sealed class GeneratedIdTests
         string written = TestDatabase.Text(
             await database.ExecuteAsync("INSERT INTO t(a, \"id\") VALUES ('x', graft_id('t'))")
         );
-        Assert.Contains(Refusals.OwnFunction, written, StringComparison.Ordinal);
+        Assert.Contains(SqlErrors.Standard.ReservedFunction, written, StringComparison.Ordinal);
         Assert.Contains(
-            Refusals.OwnFunction,
+            SqlErrors.Standard.ReservedFunction,
             TestDatabase.Text(await database.ExecuteAsync("INSERT INTO t(a) VALUES (graft_id('t'))")),
             StringComparison.Ordinal
         );

@@ -10,7 +10,10 @@ public sealed class InsertTextTests
         new("t", "id", ["id", "a", "b"], IsAutoincrement: false, HasTriggers: false),
         new("plain", "rowid", ["a", "b"], IsAutoincrement: false, HasTriggers: false),
         new("it's odd", "the key", ["first one", "the key"], IsAutoincrement: false, HasTriggers: false),
-        new("tree", "id", ["id", "parent"], IsAutoincrement: false, HasTriggers: false) { HasSelfReferencingKey = true },
+        new("tree", "id", ["id", "parent"], IsAutoincrement: false, HasTriggers: false)
+        {
+            HasSelfReferencingKey = true,
+        },
     ];
 
     [Theory]

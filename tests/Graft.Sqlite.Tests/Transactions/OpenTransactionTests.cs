@@ -166,7 +166,7 @@ public sealed class OpenTransactionTests
                     (counts.Open, counts.SavedBytes, counts.Expired, database.Machine.ForkCount)
                 );
                 Assert.Equal(
-                    "the transaction was rolled back: nothing came for 30 s",
+                    "the transaction was rolled back: it was idle for 30 s",
                     (
                         await Assert.ThrowsAsync<TransactionRefusedException>(async () => await last.CommitAsync())
                     ).Message
@@ -374,7 +374,7 @@ public sealed class OpenTransactionTests
 
                 // Same outcome as when the transaction's node is down. The caller may retry.
                 Assert.Contains(
-                    "can't be reached",
+                    "is unreachable",
                     (
                         await Assert.ThrowsAsync<TransactionConflictException>(async () => await stray.CommitAsync())
                     ).Message,

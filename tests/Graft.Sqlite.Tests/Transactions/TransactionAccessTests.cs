@@ -52,7 +52,7 @@ public sealed class TransactionAccessTests
             }
         );
         Assert.Contains(
-            "a change of the schema takes",
+            "which schema changes require",
             transaction.Execute("INSERT INTO t(a) VALUES ('mine')"),
             StringComparison.Ordinal
         );

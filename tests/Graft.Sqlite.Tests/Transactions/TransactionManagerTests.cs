@@ -31,7 +31,7 @@ public sealed class TransactionManagerTests
         );
 
         Assert.False(wasIdleOpen);
-        Assert.Equal(goesOn ? null : "it was open for 5 s", slow.WhyExpired);
+        Assert.Equal(goesOn ? null : "it reached the maximum duration of 5 s", slow.WhyExpired);
         if (goesOn)
         {
             SqlRequest request = TestDatabase.Request("SELECT 1");

@@ -8,9 +8,9 @@ public sealed class TransactionMemoryTests
         var memory = new TransactionMemory(100);
 
         Assert.Null(memory.Add(75, ("ada", "a")));
-        Assert.Contains("one user", memory.Add(1, ("ada", "a")), StringComparison.Ordinal);
+        Assert.Contains("per-user memory limit", memory.Add(1, ("ada", "a")), StringComparison.Ordinal);
         Assert.Null(memory.Add(20, ("bob", "a")));
-        Assert.Contains("no more room", memory.Add(20, ("bob", "a")), StringComparison.Ordinal);
+        Assert.Contains("memory limit for open transactions", memory.Add(20, ("bob", "a")), StringComparison.Ordinal);
 
         memory.Add(-76, ("ada", "a"));
         Assert.Null(memory.Add(30, asker: null));

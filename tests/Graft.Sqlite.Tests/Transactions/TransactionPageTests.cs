@@ -15,7 +15,8 @@ public sealed class TransactionPageTests
                 SqliteDatabase database = at("b");
                 await database.ExecuteAsync(
                     TestDatabase.Request(
-                        "CREATE TABLE account(name TEXT PRIMARY KEY, cents INTEGER NOT NULL); INSERT INTO account VALUES ('ann', "
+                        "CREATE TABLE account(name TEXT PRIMARY KEY, cents INTEGER NOT NULL); "
+                            + "INSERT INTO account VALUES ('ann', "
                             + "1000), ('bob', 0)"
                     )
                 );
@@ -60,7 +61,7 @@ public sealed class TransactionPageTests
         string page = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "explanation", "transactions.md"));
 
         Assert.Contains(
-            shown.Trim().Replace("\n        ", "\n", StringComparison.Ordinal),
+            shown.Trim().Replace("\n                ", "\n", StringComparison.Ordinal),
             page,
             StringComparison.Ordinal
         );

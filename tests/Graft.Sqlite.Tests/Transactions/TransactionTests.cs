@@ -62,7 +62,7 @@ public sealed class TransactionTests
         string answer = await transaction.CommitAsync();
 
         Assert.StartsWith("517: conflict: ", answer, StringComparison.Ordinal);
-        Assert.Contains("the answer to call 2 of 3", answer, StringComparison.Ordinal);
+        Assert.Contains("the result of call 2 of 3", answer, StringComparison.Ordinal);
         Assert.Equal(before, await database.DigestAsync());
         Assert.Null((await database.ExecuteAsync("INSERT INTO note(id, text) VALUES (78, 'goes on')")).FirstFailure);
     }
@@ -96,7 +96,7 @@ public sealed class TransactionTests
         transaction.Execute("INSERT INTO account VALUES (9, 'new', 1)");
         transaction.Execute(TestDatabase.Request("SELECT text FROM note") with { AnswerBytesMax = 300 });
         await database.ExecuteAsync("INSERT INTO note VALUES (1, hex(zeroblob(200)))");
-        Assert.Contains("the answer to call 2 of 2", await transaction.CommitAsync(), StringComparison.Ordinal);
+        Assert.Contains("the result of call 2 of 2", await transaction.CommitAsync(), StringComparison.Ordinal);
         Assert.Equal("3", await database.RowsAsync("SELECT count(*) FROM account"));
     }
 
@@ -152,15 +152,15 @@ public sealed class TransactionTests
     }
 
     [Theory]
-    [InlineData("SAVEPOINT graft_entry", "are Graft's")]
-    [InlineData("RELEASE graft_entry", "are Graft's")]
-    [InlineData("ROLLBACK TO Graft_Entry", "are Graft's")]
+    [InlineData("SAVEPOINT graft_entry", "are reserved for Graft")]
+    [InlineData("RELEASE graft_entry", "are reserved for Graft")]
+    [InlineData("ROLLBACK TO Graft_Entry", "are reserved for Graft")]
     [InlineData("BEGIN", "cannot start a transaction within a transaction")]
-    [InlineData("COMMIT", "send the word alone")]
-    [InlineData("ROLLBACK", "send the word alone")]
-    [InlineData("VACUUM", "can't be part of a transaction")]
+    [InlineData("COMMIT", "must be sent on their own")]
+    [InlineData("ROLLBACK", "must be sent on their own")]
+    [InlineData("VACUUM", "can't run in a transaction")]
     [InlineData("ATTACH 'x' AS x", "ATTACH")]
-    [InlineData("SELECT * FROM _graft_row", "are Graft's")]
+    [InlineData("SELECT * FROM _graft_row", "are reserved for Graft")]
     public async Task Statements_that_could_break_out_of_the_entry_are_rejected(string sql, string why)
     {
         await using TestDatabase database = await OpenAsync();
@@ -181,7 +181,7 @@ public sealed class TransactionTests
         transaction.Execute("INSERT INTO note VALUES (1, 'kept')");
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Contains(
-            Refusals.Savepoint,
+            SqlErrors.Standard.SavepointNotAllowed,
             TestDatabase.Text(await database.ExecuteAsync("SAVEPOINT s")),
             StringComparison.Ordinal
         );
@@ -231,7 +231,7 @@ public sealed class TransactionTests
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         transaction.Execute("INSERT INTO child VALUES (5)");
         await database.ExecuteAsync("DELETE FROM parent");
-        Assert.Contains("the answer to its COMMIT", await transaction.CommitAsync(), StringComparison.Ordinal);
+        Assert.Contains("the result of COMMIT", await transaction.CommitAsync(), StringComparison.Ordinal);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM child"));
     }
 
@@ -254,7 +254,11 @@ public sealed class TransactionTests
                 + "FROM parent"
         );
         transaction.Execute("DELETE FROM parent");
-        Assert.Contains("1 more rows of child", transaction.Run.WhyNotCommit()!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "rows in child would reference missing rows in parent (new violations: 1)",
+            transaction.Run.WhyNotCommit()!.Message,
+            StringComparison.Ordinal
+        );
         transaction.Execute("DROP TABLE parent; ALTER TABLE next RENAME TO parent");
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Equal("5", await database.RowsAsync("SELECT p FROM child"));
@@ -330,7 +334,7 @@ public sealed class TransactionTests
 
         Assert.InRange(calls, 1, 5);
         Assert.StartsWith(
-            "refused 9: the request is too expensive: it took more than its 50000 steps",
+            "refused 9: the request is too expensive: it exceeded its budget of 50000 steps",
             answer,
             StringComparison.Ordinal
         );
@@ -522,7 +526,7 @@ public sealed class TransactionTests
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         transaction.Execute("INSERT INTO child VALUES (5)");
         Assert.Contains(
-            "its COMMIT",
+            "the result of COMMIT",
             await TestTransaction.CommitAsync(database, transaction.Run.Command()),
             StringComparison.Ordinal
         );

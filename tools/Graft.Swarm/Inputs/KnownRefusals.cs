@@ -8,37 +8,37 @@ namespace Graft.Swarm;
 /// </summary>
 internal static class KnownRefusals
 {
-    // Messages that aren't constants in Refusals, including those of MeteredFunctions and of the limits.
+    // Fragments of the messages that have parameters, and of those outside the catalogs.
     private static readonly string[] Others =
     [
-        "isn't allowed here: it is fixed for the whole cluster",
+        "isn't allowed here: it is a cluster-wide setting",
+        "isn't allowed because its contents differ between nodes",
+        "isn't allowed because all nodes must run the same code",
+        "isn't allowed because it can't be interrupted",
+        "isn't allowed in a write because its last digits",
         "the request is too expensive",
-        "the query is too expensive",
-        "the answer would be longer than",
+        "the result would exceed ",
         "the query has more than ",
         "LIKE or GLOB pattern too complex",
-        "the request began a transaction and didn't end it",
-        " would take too long",
-        "a path in json",
-        "may not be modified: a virtual table keeps what it has there",
+        " would exceed the step budget",
+        "a JSON path in json",
+        "may not be modified: it is a shadow table",
         "the module ",
         "unsafe use of ",
     ];
 
+    private static readonly SqlErrors Errors = SqlErrors.Standard;
+
     private static readonly string[] Messages =
     [
-        .. typeof(Refusals)
+        .. typeof(QueryErrors)
             .GetFields(BindingFlags.NonPublic | BindingFlags.Static)
-            .Where(static field => field.IsLiteral)
-            .Select(static field => (string)field.GetRawConstantValue()!)
-            .Where(static text =>
-                text != Refusals.ForeignKey
-                && text != Refusals.UnusedValues
-                && text != Refusals.Zero
-                && text != Refusals.Nested
-                && text != Refusals.NoTransaction
-                && text != Refusals.NoRollback
-            ),
+            .Select(static field => (string)field.GetRawConstantValue()!),
+        .. typeof(SqlErrors)
+            .GetProperties(BindingFlags.NonPublic | BindingFlags.Instance)
+            .Select(static property => (string)property.GetValue(Errors)!)
+            // The reference database must report these too.
+            .Except([Errors.TooManyParameterValues, Errors.NulCharacter], StringComparer.Ordinal),
         .. Others,
     ];
 
@@ -56,6 +56,6 @@ internal static class KnownRefusals
     /// <summary>Whether the rejection also skips the remaining statements in the same SQL text.</summary>
     internal static bool EndsText(SqlFailure failure) =>
         failure.Code == ResultCode.Authorization
-        && failure.Message != Refusals.Explain
-        && failure.Message != Refusals.VacuumAmong;
+        && failure.Message != Errors.ExplainInWrite
+        && failure.Message != Errors.VacuumNotAlone;
 }

@@ -31,7 +31,7 @@ internal static class LibraryFunctions
     /// </summary>
     internal static bool IsRefused(LibraryFunction function) =>
         function.Name == "fts5_locale"
-        || Modules.WhyNotCall(Encoding.UTF8.GetBytes(function.Name)) is not null
+        || Modules.WhyNotCall(Encoding.UTF8.GetBytes(function.Name), SqlErrors.Standard) is not null
         || Array.Exists(MeteredFunctions.All, one => one.Name == function.Name && one.Cost == FunctionCost.Forbidden);
 
     internal static string[] Collations => CollationNames.Value;

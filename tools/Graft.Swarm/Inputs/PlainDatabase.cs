@@ -118,7 +118,7 @@ internal sealed class PlainDatabase : IDisposable
         }
         catch (SqliteException)
         {
-            return Refusals.Vacuum(_connection.Message);
+            return SqliteMessages.WithoutVacuumSchema(_connection.Message);
         }
     }
 

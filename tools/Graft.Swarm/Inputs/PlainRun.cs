@@ -21,7 +21,7 @@ internal sealed class PlainRun(
     private static readonly string[] FullTextTables = ["f0", "f1"];
 
     private readonly SqlTokens _tokens = new(isExact: true);
-    private readonly ParameterBinder _binder = new();
+    private readonly ParameterBinder _binder = new(SqlErrors.Standard);
     private bool _hasFailed;
     private bool _isCommit;
     private bool _isOfSchema;
@@ -56,7 +56,7 @@ internal sealed class PlainRun(
             RunText(items.Sql.Span, items.Item);
             if (request.BindStrictly && !items.Sql.Span.Contains((byte)0) && !IsOver && _binder.HasUnused())
             {
-                Fail(items.Item, ResultCode.Range, Refusals.UnusedValues);
+                Fail(items.Item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
             }
         }
     }
@@ -111,7 +111,7 @@ internal sealed class PlainRun(
     {
         if (sql.Contains((byte)0))
         {
-            Fail(item, ResultCode.Error, Refusals.Zero);
+            Fail(item, ResultCode.Error, SqlErrors.Standard.NulCharacter);
             return;
         }
 

@@ -168,7 +168,8 @@ function upload(file, signal, onProgress) {
  * @param {string} name The file name, for advice that replaces SQLite's list of corrupt pages.
  */
 export function explain(failure, name) {
-  return /^the database is damaged/.test(failure)
+  // Clusters with SQL rules 1 to 3 say "damaged".
+  return /^the database is (corrupt|damaged)/.test(failure)
     ? `${name} is corrupt. Nothing was changed. To recover the readable data, run this command and restore ` +
         `rescued.sql instead: sqlite3 ${name} .recover > rescued.sql`
     : failure;

@@ -1,0 +1,27 @@
+namespace Graft.Sqlite;
+
+/// <summary>Error messages that only queries return. They are not replicated.</summary>
+internal static class QueryErrors
+{
+    internal const string TooExpensive =
+        "the query is too expensive: its views and common table expressions expand to millions of tokens; "
+        + "split it into simpler queries";
+
+    internal const string OutOfMemory =
+        "the query needs more memory than SQLite or this node allows; select or aggregate less data at a time";
+
+    internal const string NotRun = "the query was not run because an earlier query in the request exceeded a limit";
+
+    internal const string BlockedCheckpoint =
+        "the query was aborted because it blocked the WAL checkpoint; read in smaller batches, or from a backup";
+
+    internal const string Preempted =
+        "the query was aborted because other queries were waiting, and this user or address had the most queries "
+        + "running; retry with fewer concurrent queries";
+
+    internal const string TemporarySpaceExceeded =
+        "the query needs more temporary disk space than is available for sorting, grouping and intermediate "
+        + "results; select fewer rows or columns, or add an index that provides the order";
+
+    internal const string ReadOnly = "a query can't modify the database; send the statement as a write";
+}

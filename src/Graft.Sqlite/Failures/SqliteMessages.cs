@@ -1,0 +1,23 @@
+namespace Graft.Sqlite;
+
+/// <summary>SQLite's own error messages, for the cases in which Graft detects the error instead of SQLite.</summary>
+internal static class SqliteMessages
+{
+    internal const string ForeignKey = "FOREIGN KEY constraint failed";
+    internal const string NestedTransaction = "cannot start a transaction within a transaction";
+    internal const string CommitWithoutTransaction = "cannot commit - no transaction is active";
+    internal const string RollbackWithoutTransaction = "cannot rollback - no transaction is active";
+
+    /// <summary>
+    /// Removes a nondeterministic name from a <c>VACUUM</c> error. SQLite gives the new database a random name
+    /// (sqlite3RunVacuum in vacuum.c), which qualifies the table name in the message.
+    /// </summary>
+    internal static string WithoutVacuumSchema(string message)
+    {
+        const string Prefix = "vacuum_";
+        const int RandomDigits = 16;
+        int at = message.IndexOf(Prefix, StringComparison.Ordinal);
+        int end = at + Prefix.Length + RandomDigits;
+        return at >= 0 && end < message.Length && message[end] == '.' ? message[..at] + message[(end + 1)..] : message;
+    }
+}

@@ -1,0 +1,90 @@
+using System.Reflection;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Graft.Sqlite.Tests;
+
+public sealed class SqlErrorsTests
+{
+    private static readonly MethodInfo[] Messages =
+    [
+        .. typeof(SqlErrors)
+            .GetMethods(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
+            .Where(static method => method.IsVirtual),
+    ];
+
+    /// <summary>
+    /// Nodes of released versions produce these bytes. The hash also changes if a message has no frozen counterpart. A
+    /// message that no released rule set can produce must not be virtual.
+    /// </summary>
+    [Theory]
+    [InlineData(1, "ff886bcce3f175a5")]
+    [InlineData(2, "e51f142d8b8089f2")]
+    [InlineData(3, "e51f142d8b8089f2")]
+    public void The_messages_of_a_released_rule_set_never_change(int set, string hash)
+    {
+        SqlErrors errors = SqlErrors.For(SqlRules.All[set - 1]);
+        IEnumerable<string> texts = Messages
+            .Select(method => (string)method.Invoke(errors, [.. method.GetParameters().Select(Argument)])!)
+            .Concat([
+                errors.ResultConflict(2, 2),
+                errors.OverBudget(SqlRequest.StepBudgetMax),
+                ReleasedSqlErrors.NoEngineYet,
+            ])
+            .Order(StringComparer.Ordinal);
+
+        Assert.Equal(
+            hash,
+            Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', texts))))[..16]
+        );
+    }
+
+    [Theory]
+    [InlineData(1, "the request began a transaction and didn't end it; a transaction can't wait for another request")]
+    [InlineData(3, "the request began a transaction and didn't end it; send all its statements together")]
+    [InlineData(4, "BEGIN without COMMIT. Send the whole transaction in one request")]
+    public async Task A_write_uses_the_wording_of_its_rule_set_and_a_query_the_current_one(int set, string expected)
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = SqlRules.All[set - 1],
+            }
+        );
+
+        Assert.StartsWith(expected, (await database.ExecuteAsync("BEGIN")).Refusal?.Message, StringComparison.Ordinal);
+        Assert.Equal(
+            SqlErrors.Standard.AttachNotAllowed,
+            (await database.QueryAsync("ATTACH 'x' AS y")).FirstFailure?.Message
+        );
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void The_table_of_a_conflict_is_found_in_either_wording(int set)
+    {
+        SqlErrors errors = SqlErrors.For(SqlRules.All[set - 1]);
+        string[] calls = ["SELECT * FROM person", "UPDATE todo SET done=1"];
+
+        Assert.Equal("note", ConflictTable.Find(errors.RowIdConflict("note"), calls));
+        Assert.Equal("todo", ConflictTable.Find(errors.ResultConflict(1, 2), calls));
+        Assert.Equal("unknown", ConflictTable.Find(errors.ResultConflict(2, 2), calls));
+    }
+
+    [Fact]
+    public void An_incomplete_upload_is_not_reported_as_a_wrong_hash()
+    {
+        Assert.Contains("incomplete (1 of 2 bytes", SqlErrors.Standard.UploadMismatch(1, 2), StringComparison.Ordinal);
+        Assert.Contains("SHA-256", SqlErrors.Standard.UploadMismatch(2, 2), StringComparison.Ordinal);
+    }
+
+    private static object? Argument(ParameterInfo parameter) =>
+        parameter.ParameterType == typeof(string) ? $"<{parameter.Position}>"
+        : parameter.ParameterType == typeof(SqlRowCountMismatch) ? new SqlRowCountMismatch(1, 2)
+        : Convert.ChangeType(
+            parameter.Position + 1,
+            parameter.ParameterType,
+            System.Globalization.CultureInfo.InvariantCulture
+        );
+}
