@@ -10,6 +10,16 @@ internal sealed class ArchiveException(ArchiveError error, string message, Excep
     /// <summary>The name of the affected object, if any.</summary>
     internal string? Object { get; init; }
 
+    /// <summary>For <see cref="ArchiveError.WrongKey"/>, how the object and the available keys differ.</summary>
+    internal KeyMismatch Mismatch { get; init; }
+
+    /// <summary>Whether the error concerns only <see cref="Object"/>, so that other objects may be readable.</summary>
+    internal bool IsOfObject =>
+        Object is not null && Error is ArchiveError.NotFound or ArchiveError.Damaged or ArchiveError.WrongKey;
+
+    internal static ArchiveException IncompleteListing(string location) =>
+        new(ArchiveError.Failed, $"The storage service returned an incomplete listing of {location}. Try again.");
+
     /// <summary>Creates the exception for a corrupt object.</summary>
     internal static ArchiveException Damaged(string name, string detail) =>
         new(ArchiveError.Damaged, $"{name} is corrupt: {detail}") { Object = name };

@@ -60,7 +60,7 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
             : throw Missing(
                 file is null
                     ? $"Set the environment variables {KeyId} and {Secret} for the Graft process, or add "
-                        + "credentials=PATH to the archive URL."
+                        + "credentials=PATH to the archive URL. To use an IAM role, add credentials=machine."
                     : $"{file} must contain the lines aws_access_key_id=… and aws_secret_access_key=…."
             );
     }

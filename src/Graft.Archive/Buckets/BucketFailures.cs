@@ -47,6 +47,30 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
         "IllegalLocationConstraintException",
     ];
 
+    /// <summary>Whether a service rejected a request because the bucket must be named in the host name.</summary>
+    internal static bool NeedsVirtualHost(AmazonServiceException response) =>
+        response.ErrorCode is "SecondLevelDomainForbidden" or "PathStyleDomainForbidden" or "VirtualHostDomainRequired"
+        || (
+            (int)response.StatusCode is >= 300 and < 500
+            && response.Message.Replace('-', ' ').Contains("virtual host", StringComparison.OrdinalIgnoreCase)
+        );
+
+    /// <summary>Whether a service may have rejected a request because of a header that it doesn't support.</summary>
+    internal static bool IsUnsupported(AmazonServiceException response) =>
+        response.StatusCode == HttpStatusCode.NotImplemented
+        || response.ErrorCode
+            is "NotImplemented"
+                or "NotSupported"
+                or "UnsupportedHeader"
+                or "UnsupportedOperation"
+                or "InvalidArgument"
+                or "InvalidRequest";
+
+    /// <summary>Whether a delete request failed because of a retention rule, with a status other than 403.</summary>
+    internal static bool IsRetained(AmazonServiceException response) =>
+        response.StatusCode is HttpStatusCode.MethodNotAllowed or HttpStatusCode.Conflict or HttpStatusCode.Locked
+        || response.ErrorCode is "InvalidRequest" or "ObjectLocked";
+
     internal ArchiveException Explain(string name, Exception exception)
     {
         // The SDK wraps exceptions thrown by BucketCredentials, so look for an inner ArchiveException.
@@ -92,6 +116,15 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
         if (ExpiredCredentialCodes.Contains(code, StringComparer.Ordinal))
         {
             return (ArchiveError.Refused, $"The credentials for {url} have expired. Renew {credentials}. {status}");
+        }
+
+        if (NeedsVirtualHost(response))
+        {
+            return (
+                ArchiveError.Failed,
+                $"{Host} requires virtual-hosted URLs. Use a host name as the endpoint, and add addressing=virtual to "
+                    + $"the archive URL. {status}"
+            );
         }
 
         if (code == "RequestTimeTooSkewed")

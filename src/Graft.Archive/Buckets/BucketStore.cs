@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -15,7 +16,11 @@ namespace Graft.Archive;
 /// </para>
 /// <para>
 /// Put requests carry <c>If-None-Match: *</c>. Some servers ignore that header, so we first check whether the object
-/// exists. If two writers race, such a server keeps the later object.
+/// exists. If a server rejects the header, we stop sending it. If two writers race, such servers keep the later object.
+/// </para>
+/// <para>
+/// Put requests also carry <c>Content-MD5</c>. Object Lock requires either that header or one of the newer
+/// <c>x-amz-checksum</c> headers, which many S3-compatible servers reject.
 /// </para>
 /// </remarks>
 internal sealed class BucketStore : IArchiveStore
@@ -23,13 +28,25 @@ internal sealed class BucketStore : IArchiveStore
     private const string AnyRegion = "us-east-1";
     private const int BytesPerSecondLeast = 64 * 1024;
 
+    // Limits for resuming one download: consecutive attempts that received nothing, and all attempts.
+    private const int FruitlessAttemptsMax = 3;
+    private const int AttemptsMax = 200;
+
     private static readonly TimeSpan BaseTimeout = TimeSpan.FromSeconds(30);
 
     private readonly BucketUrl _url;
     private readonly TimeProvider _time;
     private readonly BucketCredentials? _credentials;
     private readonly BucketFailures _failures;
-    private readonly AmazonS3Client _client;
+    private readonly RoleCredentials? _role;
+    private readonly AmazonS3Client _configured;
+
+    // Replaces _configured if the server rejects path-style URLs. Null if the addressing style is fixed.
+    private readonly AmazonS3Client? _virtualHosted;
+#pragma warning disable CA2213 // One of the two clients above.
+    private volatile AmazonS3Client _client;
+#pragma warning restore CA2213
+    private volatile bool _lacksConditionalWrites;
 
     /// <summary>Creates the store without contacting the bucket.</summary>
     /// <param name="url">The bucket's URL.</param>
@@ -45,18 +62,22 @@ internal sealed class BucketStore : IArchiveStore
     )
     {
         (_url, _time) = (url, time);
-        AmazonS3Config settings = Configure(url, environment);
-        settings.HttpClientFactory = http;
+        AWSCredentials credentials;
         if (url.Credentials == BucketUrl.MachineCredentials)
         {
+            credentials = _role = new(url.Region, environment, http);
             _failures = new(url, "this machine's AWS credentials");
-            _client = new(settings);
         }
         else
         {
-            _credentials = new(url.Credentials, environment, time);
+            credentials = _credentials = new(url.Credentials, environment, time);
             _failures = new(url, _credentials.Source);
-            _client = new(_credentials, settings);
+        }
+
+        _client = _configured = new(credentials, Configure(url, environment, http));
+        if (url is { Endpoint: not null, IsVirtualHosted: null })
+        {
+            _virtualHosted = new(credentials, Configure(url with { IsVirtualHosted = true }, environment, http));
         }
     }
 
@@ -74,25 +95,17 @@ internal sealed class BucketStore : IArchiveStore
             content.Length,
             async token =>
             {
-                using Stream bytes = Open(content);
-                var request = new PutObjectRequest
-                {
-                    BucketName = _url.Bucket,
-                    Key = KeyOf(name),
-                    InputStream = bytes,
-                    IfNoneMatch = "*",
-                    UseChunkEncoding = false,
-                    ContentType = "application/octet-stream",
-                };
+                bool isConditional = !_lacksConditionalWrites;
                 try
                 {
-                    await _client.PutObjectAsync(request, token);
-                    return true;
+                    return await TryPutAsync(name, content, isConditional, token);
                 }
-                catch (AmazonS3Exception conflict)
-                    when (conflict.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
+                catch (AmazonS3Exception exception) when (isConditional && BucketFailures.IsUnsupported(exception))
                 {
-                    return false;
+                    // Only a successful retry shows that the condition was the cause.
+                    bool isPut = await TryPutAsync(name, content, isConditional: false, token);
+                    _lacksConditionalWrites = true;
+                    return isPut;
                 }
             },
             cancellation
@@ -103,60 +116,91 @@ internal sealed class BucketStore : IArchiveStore
             : throw new ArchiveException(ArchiveError.Slow, $"Another process is writing {name}.") { Object = name };
     }
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
-        count == 0
-            ? Task.FromResult(ReadOnlyMemory<byte>.Empty)
-            : RequestAsync(
-                name,
-                count,
-                async token =>
+    public async Task<ReadOnlyMemory<byte>> ReadAsync(
+        string name,
+        long offset,
+        int count,
+        CancellationToken cancellation
+    )
+    {
+        var download = new RangeDownload(name, offset, count, _time);
+        for (int attempt = 1, fruitless = 0; !download.IsComplete; attempt++)
+        {
+            int before = download.Received.Length;
+            bool hasResponse = false;
+            try
+            {
+                await RequestAsync(
+                    name,
+                    count - before,
+                    async token =>
+                    {
+                        using GetObjectResponse? response = await GetAsync(name, download.Remaining, token);
+                        hasResponse = true;
+                        await download.ReceiveAsync(response, token);
+                        return true;
+                    },
+                    cancellation
+                );
+            }
+            catch (ArchiveException exception)
+                when (hasResponse && exception.Error is ArchiveError.Away or ArchiveError.Slow)
+            {
+                // The SDK retries a request only until the response headers arrive.
+                fruitless = download.Received.Length > before ? 0 : fruitless + 1;
+                if (fruitless == FruitlessAttemptsMax || attempt >= AttemptsMax)
                 {
-                    var request = new GetObjectRequest
-                    {
-                        BucketName = _url.Bucket,
-                        Key = KeyOf(name),
-                        ByteRange = new ByteRange(offset, offset + count - 1),
-                    };
-                    try
-                    {
-                        using GetObjectResponse response = await _client.GetObjectAsync(request, token);
-                        return await ReadAllAsync(name, response, offset, count, token);
-                    }
-                    catch (AmazonS3Exception exception)
-                        when (exception.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
-                    {
-                        return ReadOnlyMemory<byte>.Empty;
-                    }
-                    catch (AmazonS3Exception exception) when (IsMissing(exception))
-                    {
-                        throw ArchiveException.NotFound(Location, name, exception);
-                    }
-                },
+                    throw;
+                }
+            }
+        }
+
+        return download.Received;
+    }
+
+    public async Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation)
+    {
+        var request = new ListObjectsV2Request
+        {
+            BucketName = _url.Bucket,
+            Prefix = KeyOf(prefix),
+            StartAfter = after.Length == 0 ? null : KeyOf(after),
+        };
+
+        // A page can be empty although more objects follow, for example after many delete markers. Only the
+        // continuation token leads past such a page.
+        var tokens = new HashSet<string>(StringComparer.Ordinal);
+        while (true)
+        {
+            ListObjectsV2Response response = await RequestAsync(
+                prefix,
+                bytes: 0,
+                token => _client.ListObjectsV2Async(request, token),
                 cancellation
             );
+            int skip = KeyOf("").Length;
+            StoredObject[] found =
+            [
+                .. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0)),
+            ];
 
-    public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation) =>
-        RequestAsync(
-            prefix,
-            bytes: 0,
-            async token =>
+            // Any other XML document, such as a proxy's error page, is parsed as a listing without these fields.
+            if (response.IsTruncated is not { } isTruncated || response.KeyCount > found.Length)
             {
-                var request = new ListObjectsV2Request
-                {
-                    BucketName = _url.Bucket,
-                    Prefix = KeyOf(prefix),
-                    StartAfter = after.Length == 0 ? null : KeyOf(after),
-                };
-                ListObjectsV2Response response = await _client.ListObjectsV2Async(request, token);
-                int skip = KeyOf("").Length;
-                StoredObject[] found =
-                [
-                    .. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0)),
-                ];
-                return new ObjectPage(found, response.IsTruncated != true);
-            },
-            cancellation
-        );
+                throw ArchiveException.IncompleteListing(Location);
+            }
+
+            if (found.Length > 0 || !isTruncated)
+            {
+                return new ObjectPage(found, !isTruncated);
+            }
+
+            request.ContinuationToken =
+                response.NextContinuationToken is { Length: > 0 } next && tokens.Add(next)
+                    ? next
+                    : throw ArchiveException.IncompleteListing(Location);
+        }
+    }
 
     public Task DeleteAsync(string name, CancellationToken cancellation) =>
         RequestAsync(
@@ -173,15 +217,28 @@ internal sealed class BucketStore : IArchiveStore
                 {
                     // The object is already gone.
                 }
+                catch (AmazonS3Exception exception) when (BucketFailures.IsRetained(exception))
+                {
+                    throw new ArchiveException(
+                        ArchiveError.Refused,
+                        $"{Location} doesn't allow deleting {name}. {exception.Message}",
+                        exception
+                    );
+                }
 
                 return true;
             },
             cancellation
         );
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose()
+    {
+        _configured.Dispose();
+        _virtualHosted?.Dispose();
+        _role?.Dispose();
+    }
 
-    private static AmazonS3Config Configure(BucketUrl url, Func<string, string?> environment)
+    private static AmazonS3Config Configure(BucketUrl url, Func<string, string?> environment, HttpClientFactory? http)
     {
         string? region = url.Region ?? environment("AWS_REGION") ?? environment("AWS_DEFAULT_REGION");
         var settings = new AmazonS3Config
@@ -192,12 +249,13 @@ internal sealed class BucketStore : IArchiveStore
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
             MaxErrorRetry = 2,
+            ForcePathStyle = !(url.IsVirtualHosted ?? url.Endpoint is null),
+            HttpClientFactory = http,
         };
         if (url.Endpoint is { } endpoint)
         {
             settings.ServiceURL = endpoint;
             settings.AuthenticationRegion = region ?? AnyRegion;
-            settings.ForcePathStyle = true;
         }
         else if (region is not null)
         {
@@ -222,28 +280,60 @@ internal sealed class BucketStore : IArchiveStore
             ? new MemoryStream(array.Array!, array.Offset, array.Count, writable: false)
             : new MemoryStream(content.ToArray(), writable: false);
 
-    private static async Task<ReadOnlyMemory<byte>> ReadAllAsync(
+    // Returns false if the object exists.
+    private async Task<bool> TryPutAsync(
         string name,
-        GetObjectResponse response,
-        long offset,
-        int count,
+        ReadOnlyMemory<byte> content,
+        bool isConditional,
         CancellationToken cancellation
     )
     {
-        if (offset > 0 && response.HttpStatusCode != HttpStatusCode.PartialContent)
+        using Stream bytes = Open(content);
+        var request = new PutObjectRequest
         {
-            throw new ArchiveException(
-                ArchiveError.Failed,
-                "The storage service doesn't support range requests, which the archive requires."
-            )
-            {
-                Object = name,
-            };
+            BucketName = _url.Bucket,
+            Key = KeyOf(name),
+            InputStream = bytes,
+            IfNoneMatch = isConditional ? "*" : null,
+#pragma warning disable CA5351 // The protocol prescribes MD5, which only detects transmission errors here.
+            MD5Digest = Convert.ToBase64String(MD5.HashData(content.Span)),
+#pragma warning restore CA5351
+            UseChunkEncoding = false,
+            ContentType = "application/octet-stream",
+        };
+        try
+        {
+            await _client.PutObjectAsync(request, cancellation);
+            return true;
         }
+        catch (AmazonS3Exception conflict)
+            when (conflict.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
+        {
+            return false;
+        }
+    }
 
-        byte[] bytes = new byte[(int)Math.Clamp(response.ContentLength, 0, count)];
-        await response.ResponseStream.ReadExactlyAsync(bytes, cancellation);
-        return bytes;
+    // Returns null if the range starts after the end of the object.
+    private async Task<GetObjectResponse?> GetAsync(string name, ByteRange range, CancellationToken cancellation)
+    {
+        var request = new GetObjectRequest
+        {
+            BucketName = _url.Bucket,
+            Key = KeyOf(name),
+            ByteRange = range,
+        };
+        try
+        {
+            return await _client.GetObjectAsync(request, cancellation);
+        }
+        catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+        {
+            return null;
+        }
+        catch (AmazonS3Exception exception) when (IsMissing(exception))
+        {
+            throw ArchiveException.NotFound(Location, name, exception);
+        }
     }
 
     private string KeyOf(string name) => _url.Prefix.Length == 0 ? name : $"{_url.Prefix}/{name}";
@@ -313,7 +403,22 @@ internal sealed class BucketStore : IArchiveStore
         try
         {
             _credentials?.Check();
-            return await send(linked.Token);
+            if (_role is not null)
+            {
+                await _role.GetCredentialsAsync().WaitAsync(linked.Token);
+            }
+
+            bool canSwitch = _client != _virtualHosted;
+            try
+            {
+                return await send(linked.Token);
+            }
+            catch (AmazonS3Exception exception)
+                when (canSwitch && _virtualHosted is not null && BucketFailures.NeedsVirtualHost(exception))
+            {
+                _client = _virtualHosted;
+                return await send(linked.Token);
+            }
         }
         catch (Exception exception)
             when (timeoutSource.IsCancellationRequested && !cancellation.IsCancellationRequested)

@@ -155,7 +155,7 @@ internal sealed class GroupHistory
             Group,
             Epoch,
             _segments.Where(segment => segment.Object.ToString() != name),
-            _bases.Where(each => !name.StartsWith($"{each.Name}-", StringComparison.Ordinal)),
+            _bases.Where(each => !name.StartsWith(each.Name.ToString(), StringComparison.Ordinal)),
             Skips
         );
 

@@ -27,6 +27,14 @@ internal sealed record Inventory(
     internal IReadOnlyList<ArchiveException> Damaged { get; init; } = [];
 
     /// <summary>
+    /// Whether a tail disappeared during the listing. The segment that replaced the tail may have been missed.
+    /// </summary>
+    internal bool HasLostTails { get; init; }
+
+    /// <summary>The listed tails that weren't read, because they appeared late or weren't found.</summary>
+    internal IReadOnlyList<TailName> UnreadTails { get; init; } = [];
+
+    /// <summary>
     /// The error for the newest tail, if that tail can't be read with the available keys. In that case the latest
     /// writes appear to be missing but aren't. Older tails are ignored, because their key may be permanently lost.
     /// </summary>

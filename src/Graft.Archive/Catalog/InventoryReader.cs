@@ -20,7 +20,7 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
     {
         var found = new List<ClusterId>();
         string after = "";
-        while (await store.ListAsync("", after, cancellation) is { Objects: [_, ..] objects })
+        while (await store.ListPageAsync("", after, cancellation) is { Objects: [_, ..] objects })
         {
             foreach (StoredObject each in objects)
             {
@@ -48,9 +48,18 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
             [.. tails.Select(static each => ObjectName.Parse(each.Name)).OfType<TailName>()],
             cancellation
         );
-        return Inventory.Of(await store.ListAllAsync(ObjectName.OfCluster(cluster), cancellation), _tails) with
+        List<StoredObject> all = await store.ListAllAsync(ObjectName.OfCluster(cluster), cancellation);
+        HashSet<TailName> listed = [.. all.Select(static each => ObjectName.Parse(each.Name)).OfType<TailName>()];
+        return Inventory.Of(all, _tails) with
         {
             Damaged = damaged,
+            HasLostTails = tails.Exists(each => ObjectName.Parse(each.Name) is TailName tail && !listed.Contains(tail)),
+            UnreadTails =
+            [
+                .. listed.Where(tail =>
+                    !_tails.ContainsKey(tail) && !damaged.Exists(each => each.Object == tail.ToString())
+                ),
+            ],
         };
     }
 

@@ -16,6 +16,9 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
     /// </summary>
     internal bool AcceptsPlain { get; init; }
 
+    /// <summary>Returns the same keys with <see cref="AcceptsPlain"/> set.</summary>
+    internal ArchiveKeys AcceptingPlain() => new(all) { AcceptsPlain = true };
+
     /// <summary>Finds the key that encrypted an object.</summary>
     /// <param name="name">The object's name.</param>
     /// <param name="id">The key id in the object's header, or zero if the object is unencrypted.</param>
@@ -30,6 +33,7 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
                 ? null
                 : throw Wrong(
                     name,
+                    KeyMismatch.Unencrypted,
                     "is not encrypted, although a key was specified. Anyone with write access to the storage could "
                         + "have forged it."
                 );
@@ -38,6 +42,7 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
         return all.FirstOrDefault(key => key.Id == id)
             ?? throw Wrong(
                 name,
+                all.Count == 0 ? KeyMismatch.NoKeys : KeyMismatch.UnknownKey,
                 all.Count == 0
                     ? $"is encrypted with key {id:x16}, but no key file was specified."
                     : $"is encrypted with key {id:x16}, which is not in the key file. "
@@ -45,6 +50,6 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
             );
     }
 
-    private static ArchiveException Wrong(string name, string detail) =>
-        new(ArchiveError.WrongKey, $"{name} {detail}") { Object = name };
+    private static ArchiveException Wrong(string name, KeyMismatch mismatch, string detail) =>
+        new(ArchiveError.WrongKey, $"{name} {detail}") { Object = name, Mismatch = mismatch };
 }

@@ -6,8 +6,8 @@ namespace Graft.Archive;
 
 /// <summary>Rebuilds a group's database at a restore point, and can then advance to later restore points.</summary>
 /// <remarks>
-/// Corrupt objects are skipped if other objects contain the same entries. If a tail is sealed and deleted during the
-/// replay, the archive is listed again. Not thread-safe.
+/// Unreadable objects are skipped only if other objects lead to the same state. If a tail is sealed and deleted during
+/// the replay, the archive is listed again. Not thread-safe.
 /// </remarks>
 /// <param name="source">The archive.</param>
 /// <param name="scratch">
@@ -26,13 +26,16 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     private const long DigestBytesPerSecond = 1L << 40;
 
     private readonly HashSet<string> _excluded = new(StringComparer.Ordinal);
-    private IReadOnlyList<GroupHistory>? _listed;
+    private readonly SkippedEntries _skips = new(source);
+    private IReadOnlyCollection<LogIndex> _skipped = [];
+    private GroupListing? _listed;
+    private ClockCheck? _clock;
     private GroupHistory? _history;
 #pragma warning disable CA2213 // Disposed by _replay.
     private SqliteStateMachine? _machine;
 #pragma warning restore CA2213
     private LogReplay? _replay;
-    private Exception? _cause;
+    private ArchiveException? _cause;
     private int _attempt;
     private LogIndex? _snapshot;
 
@@ -64,46 +67,65 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <exception cref="ArchiveException">The storage doesn't respond, or the archive is unreadable.</exception>
     /// <exception cref="LibraryMismatchException">The nodes used a different SQLite library.</exception>
     /// <exception cref="ApplyHaltedException">SQLite behaves differently here than on the nodes.</exception>
+    /// <exception cref="AmbiguousTimeException">A wrong clock hides which state belongs to the time.</exception>
     internal async Task GoToAsync(RestorePoint restorePoint, CancellationToken cancellation)
     {
-        _listed ??= await source.ListAsync(cancellation);
+        _listed ??= await source.ReadAsync(cancellation);
+        _clock = restorePoint.Time is { } requested ? new(requested) : null;
+
+        // The end is fixed by the first listing, so that it doesn't recede when objects turn out to be unreadable.
+        var planner = new RestorePlanner(restorePoint, _listed, time.GetUtcNow());
         while (true)
         {
-            RestorePlan plan = Plan(restorePoint, out bool canResume);
-            RestorePoint goal = restorePoint.Time is null ? RestorePoint.After(plan.Last) : restorePoint;
+            (_history, RestorePlan plan, bool canResume) = planner.Plan(Usable(), Reached(), _cause);
             try
             {
                 if (!canResume)
                 {
-                    await BeginAsync(plan.Base, goal, cancellation);
+                    await BeginAsync(plan.Base, restorePoint, cancellation);
                 }
 
-                await FollowAsync(plan, cancellation);
-                IsEnd = plan.IsEnd;
-
-                // The time is before the first write. Report that rather than restoring an empty database.
-                if (restorePoint.Time is not null && Time == DateTimeOffset.UnixEpoch)
+                if (await FollowAsync(plan, cancellation) && !await FindsMissedSkipAsync(Applied.Index, cancellation))
                 {
-                    throw new RestorePointUnavailableException(
-                        _listed,
-                        new(Plan: null, RestoreObstacle.TooOld),
-                        _cause
-                    );
+                    IsEnd = plan.IsEnd;
+                    await VerifyAsync(plan, cancellation);
+                    return;
                 }
 
-                return;
+                // Start over, now that the log has revealed a skipped entry whose marker is missing.
+                await DisposeAsync();
             }
-            catch (ArchiveException exception)
-                when (exception is { Object: { } name, Error: ArchiveError.NotFound or ArchiveError.Damaged }
-                    && _excluded.Add(name)
-                )
+            catch (ArchiveException exception) when (exception.IsOfObject && _excluded.Add(exception.Object!))
             {
                 // A tail is deleted after being sealed. A new listing shows the segment with the same entries.
                 _cause = exception;
-                _listed = exception.Error == ArchiveError.NotFound ? await source.ListAsync(cancellation) : _listed;
+                _listed = exception.Error == ArchiveError.NotFound ? await source.ReadAsync(cancellation) : _listed;
             }
+        }
+    }
 
-            restorePoint = goal;
+    /// <summary>Restores a restore point or, if that is impossible, the nearest earlier one that works.</summary>
+    /// <returns>The reason why an earlier point was restored, or null if the requested one was.</returns>
+    /// <inheritdoc cref="GoToAsync"/>
+    internal async Task<Exception?> GoToOrBeforeAsync(RestorePoint restorePoint, CancellationToken cancellation)
+    {
+        Exception? reason = null;
+        while (true)
+        {
+            try
+            {
+                await GoToAsync(restorePoint, cancellation);
+                return reason;
+            }
+            catch (Exception exception) when (FallbackFor(exception) is { } earlier && !(earlier >= restorePoint.Last))
+            {
+                reason ??= exception;
+                restorePoint = RestorePoint.After(earlier);
+                if (exception is not RestorePointUnavailableException || _clock is not null)
+                {
+                    await DisposeAsync();
+                }
+            }
         }
     }
 
@@ -128,45 +150,63 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         }
     }
 
-    private RestorePlan Plan(RestorePoint restorePoint, out bool canResume)
-    {
-        GroupHistory[] histories =
+    private static LogIndex? FallbackFor(Exception exception) =>
+        exception switch
+        {
+            RestorePointUnavailableException unavailable => unavailable.Earlier,
+            AmbiguousTimeException ambiguous => ambiguous.Earliest,
+            LibraryMismatchException mismatch => mismatch.Snapshot,
+            _ => null,
+        };
+
+    private GroupHistory[] Usable() =>
         [
-            .. _listed!.Select(history => _excluded.Aggregate(history, static (rest, name) => rest.Without(name))),
+            .. _listed!.Histories.Select(history =>
+                _excluded.Aggregate(history, static (rest, name) => rest.Without(name))
+            ),
         ];
 
-        // Treat the applied state as a base snapshot, so that the plan reads the log from there.
-        canResume = _replay is not null;
-        if (canResume && Array.Find(histories, history => history.Epoch == _history!.Epoch) is { } same)
+    // Describes the applied state as a base snapshot, so that a plan can continue from there.
+    private ArchivedBase? Reached() =>
+        _replay is { HasStopped: false }
+            ? new(new(source.Cluster, source.Group, _history!.Epoch, Applied, Time, Upload: 0), 0, 0, 0)
+            : null;
+
+    private async Task VerifyAsync(RestorePlan plan, CancellationToken cancellation)
+    {
+        if (_clock is null)
         {
-            var name = new BaseName(source.Cluster, source.Group, same.Epoch, Applied, Time, Upload: 0);
-            var reached = new ArchivedBase(name, Parts: 0, FileBytes: 0, Bytes: 0);
-            _history = new(same.Group, same.Epoch, same.Pieces, [reached], same.Skips);
-            if (restorePoint.PlanIn(_history).Plan is { } further)
+            if (Applied.Index != plan.Last)
             {
-                return further;
+                throw new InvalidDataException($"The replay ended at entry {Applied.Index} instead of {plan.Last}.");
             }
+
+            return;
         }
 
-        canResume = false;
-        RestorePlanResult result = new(Plan: null, RestoreObstacle.NotYet);
-        foreach (GroupHistory history in histories)
+        await _clock.VerifyAsync(source, _history!, Applied.Index, time.GetUtcNow(), cancellation);
+
+        // The time is before the first write. Report that rather than restoring an empty database.
+        if (Time == DateTimeOffset.UnixEpoch)
         {
-            result = restorePoint.PlanIn(history);
-            if (result.Plan is { } plan)
-            {
-                _history = history;
-                return plan;
-            }
-
-            // An earlier epoch may cover a point that is too old for this one.
-            if (result.Obstacle != RestoreObstacle.TooOld)
-            {
-                break;
-            }
+            throw new RestorePointUnavailableException(Usable(), new(Plan: null, RestoreObstacle.TooOld), _cause);
         }
+    }
 
-        throw new RestorePointUnavailableException(histories, result, _cause);
+    private async Task<bool> FindsMissedSkipAsync(LogIndex last, CancellationToken cancellation) =>
+        (await _skips.FindAfterAsync(_history!, last, cancellation)).Exists(entry =>
+            entry <= last && !_skipped.Contains(entry)
+        );
+
+    // A replay that crosses a change of SQLite library needs both libraries. If the user supplies one, the state
+    // machine finds the bundled one among its saved copies.
+    private void OfferBundledLibrary(string database)
+    {
+        if (library is not null && SqliteLibrary.Load(null).FindFile() is { } bundled)
+        {
+            string engines = Directory.CreateDirectory(Path.Join(database, "engines")).FullName;
+            File.Copy(bundled, Path.Join(engines, "bundled.library"));
+        }
     }
 
     private async Task BeginAsync(ArchivedBase? from, RestorePoint goal, CancellationToken cancellation)
@@ -180,13 +220,10 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
 
         string directory = Path.Join(scratch, $"{++_attempt}");
         Directory.CreateDirectory(directory);
-        IReadOnlyList<LogIndex> skipped = await SkipMark.ReadAsync(
-            source.Store,
-            _history!.Skips,
-            source.Keys,
-            cancellation
-        );
-        var options = new ReplayOptions { Until = goal.Time ?? DateTimeOffset.MaxValue, Skipped = skipped };
+        _skipped = await _skips.ReadAsync(_history!, from?.Last ?? default, cancellation);
+        var options = new ReplayOptions { Until = goal.Time ?? DateTimeOffset.MaxValue, Skipped = _skipped };
+        string database = Path.Join(directory, "database");
+        OfferBundledLibrary(database);
         string file = Path.Join(directory, SnapshotFile);
         try
         {
@@ -200,13 +237,14 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             _machine = new SqliteStateMachine(
                 new SqliteOptions
                 {
-                    Directory = Path.Join(directory, "database"),
+                    Directory = database,
                     Library = library,
                     DigestBytesPerSecond = DigestBytesPerSecond,
                 }
             );
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);
             _replay = await FailIfFullAsync(LogReplay.BeginAsync(_machine, context, snapshot, options));
+            _clock?.Reset(Time);
         }
         catch (Exception exception)
             when (from is not null && exception is SnapshotException or InvalidDataException or ArgumentException)
@@ -258,12 +296,19 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         }
     }
 
-    private async Task FollowAsync(RestorePlan plan, CancellationToken cancellation)
+    // Returns false if the replay must start over, because it lacked a skipped entry.
+    private async Task<bool> FollowAsync(RestorePlan plan, CancellationToken cancellation)
     {
         ulong first = Applied.Index.Value;
         using var reader = new PlanReader(source.Store, source.Keys, _history!, plan);
         while (!_replay!.HasStopped && await reader.ReadAsync(cancellation) is { Count: > 0 } page)
         {
+            cancellation.ThrowIfCancellationRequested();
+            if (page.Any(entry => _skips.Add(entry) is { } skipped && !_skipped.Contains(skipped)))
+            {
+                return false;
+            }
+
             try
             {
                 await FailIfFullAsync(_replay.ApplyAsync(page));
@@ -273,9 +318,25 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             {
                 throw new LibraryMismatchException(needed, _snapshot, halted);
             }
+            catch (ApplyHaltedException halted)
+            {
+                if (await FindsMissedSkipAsync(halted.Index, cancellation))
+                {
+                    return false;
+                }
+
+                throw;
+            }
+
+            foreach (StoredEntry entry in page.TakeWhile(each => each.Id.Index <= Applied.Index))
+            {
+                _clock?.Applied(entry);
+            }
 
             Read = page[^1];
             Applying?.Invoke((long)(Applied.Index.Value - first), (long)(plan.Last.Value - first));
         }
+
+        return true;
     }
 }

@@ -22,6 +22,6 @@ internal readonly record struct RestorePoint(LogIndex? Last, DateTimeOffset? Tim
     internal RestorePlanResult PlanIn(GroupHistory history) =>
         Last is { } last ? history.PlanTo(last)
         : Time is { } time ? history.PlanTo(time)
-        : history.Restorable is [.., var newest] ? history.PlanTo(newest.Last)
+        : history.Known is { } known ? history.PlanTo(known.Last)
         : new(Plan: null, RestoreObstacle.NotYet);
 }

@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Archive;
 
 /// <summary>Thrown when a restore point is unavailable.</summary>
@@ -8,9 +10,31 @@ internal sealed class RestorePointUnavailableException(
     IReadOnlyList<GroupHistory> histories,
     RestorePlanResult result,
     Exception? cause
-) : Exception($"The restore point is not available in the archive: {result.Obstacle}.", cause)
+) : Exception($"The restore point {Describe(result.Obstacle)}. {cause?.Message}".TrimEnd(), cause)
 {
     internal IReadOnlyList<GroupHistory> Histories => histories;
 
     internal RestorePlanResult Answer => result;
+
+    /// <summary>
+    /// Whether the archive has or had newer writes than its latest restore point, and those are needed.
+    /// </summary>
+    internal bool IsEndLost { get; init; }
+
+    /// <summary>The nearest earlier restore point, if any.</summary>
+    internal LogIndex? Earlier =>
+        result.Obstacle == RestoreObstacle.TooOld
+            ? null
+            : histories
+                .SelectMany(static history => history.Restorable)
+                .Where(range => result.Missing is not { } gap || range.Last < gap.Entries.First)
+                .Max(static range => (LogIndex?)range.Last);
+
+    private static string Describe(RestoreObstacle obstacle) =>
+        obstacle switch
+        {
+            RestoreObstacle.TooOld => "is older than the oldest one in the archive",
+            RestoreObstacle.NotYet => "is newer than the latest one in the archive",
+            _ => "needs entries or a base snapshot that the archive lacks",
+        };
 }

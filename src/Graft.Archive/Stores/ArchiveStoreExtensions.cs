@@ -15,10 +15,25 @@ internal static class ArchiveStoreExtensions
         ObjectPage page;
         do
         {
-            page = await store.ListAsync(prefix, all.Count == 0 ? after : all[^1].Name, cancellation);
+            page = await store.ListPageAsync(prefix, all.Count == 0 ? after : all[^1].Name, cancellation);
             all.AddRange(page.Objects);
-        } while (!page.IsLast && page.Objects.Count > 0);
+        } while (!page.IsLast);
 
         return all;
+    }
+
+    /// <summary>Lists one page, and fails if the listing can't continue after that page.</summary>
+    /// <remarks>A partial listing looks like an older archive, so it must never pass for a complete one.</remarks>
+    internal static async Task<ObjectPage> ListPageAsync(
+        this IArchiveStore store,
+        string prefix,
+        string after,
+        CancellationToken cancellation
+    )
+    {
+        ObjectPage page = await store.ListAsync(prefix, after, cancellation);
+        return page.IsLast || (page.Objects is [.., var last] && last.Name != after)
+            ? page
+            : throw ArchiveException.IncompleteListing(store.Location);
     }
 }

@@ -9,7 +9,7 @@ internal abstract partial record ArchiveUrl
 {
     private const string S3 = "s3://";
 
-    private static readonly string[] Known = ["region", "endpoint", "credentials"];
+    private static readonly string[] Known = ["region", "endpoint", "credentials", "addressing"];
 
     /// <summary>Parses a location entered by a user.</summary>
     /// <returns>
@@ -45,7 +45,9 @@ internal abstract partial record ArchiveUrl
             string[] pair = option.Split('=', 2);
             if (pair.Length != 2 || pair[1].Length == 0 || !Known.Contains(pair[0], StringComparer.Ordinal))
             {
-                error = $"'{text}' has an invalid option '{option}'. Expected region=…, endpoint=… or credentials=….";
+                error =
+                    $"'{text}' has an invalid option '{option}'. Expected region=…, endpoint=…, credentials=… or "
+                    + "addressing=….";
                 return null;
             }
 
@@ -59,6 +61,8 @@ internal abstract partial record ArchiveUrl
             : options.TryGetValue("endpoint", out string? endpoint) && !IsEndpoint(endpoint)
                 ? "The endpoint is not a valid URL. Expected endpoint=https://HOST:PORT, without a "
                     + "username or password."
+            : options.GetValueOrDefault("addressing") is not (null or "path" or "virtual")
+                ? "The addressing style is not valid. Expected addressing=path or addressing=virtual."
             : null;
         return error is null
             ? new BucketUrl(
@@ -68,6 +72,9 @@ internal abstract partial record ArchiveUrl
                 options.GetValueOrDefault("endpoint"),
                 options.GetValueOrDefault("credentials")
             )
+            {
+                IsVirtualHosted = options.TryGetValue("addressing", out string? style) ? style == "virtual" : null,
+            }
             : null;
     }
 
@@ -109,6 +116,11 @@ internal sealed record BucketUrl(string Bucket, string Prefix, string? Region, s
     /// contacts other hosts, so the user must opt in with this value.
     /// </summary>
     internal const string MachineCredentials = "machine";
+
+    /// <summary>
+    /// Whether requests name the bucket in the host name instead of the path. Null to choose automatically.
+    /// </summary>
+    internal bool? IsVirtualHosted { get; init; }
 
     public override string ToString() => Prefix.Length == 0 ? $"s3://{Bucket}" : $"s3://{Bucket}/{Prefix}";
 }

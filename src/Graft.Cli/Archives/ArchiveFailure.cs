@@ -37,10 +37,21 @@ internal static class ArchiveFailure
         {
             Facts = [failed.Message.TrimEnd('.')],
             IsRetryable = failed.Error is ArchiveError.Away or ArchiveError.Slow,
-            Hints =
-                failed.Error == ArchiveError.WrongKey
-                    ? ["add --archive-key FILE, using the same key file as the nodes"]
-                    : [],
+            Hints = [.. HintsFor(failed)],
+        };
+
+    /// <summary>Returns the remedies for an object that the available keys can't read.</summary>
+    internal static string[] HintsFor(Exception? failed) =>
+        (failed as ArchiveException)?.Mismatch switch
+        {
+            KeyMismatch.NoKeys => ["add --archive-key FILE, using the same key file as the nodes"],
+            KeyMismatch.UnknownKey => ["add that key to the key file, which can have one key on each line"],
+            KeyMismatch.Unencrypted =>
+            [
+                "add --allow-unencrypted, if the object predates the key and you trust everyone who can write to "
+                    + "the archive",
+            ],
+            _ => [],
         };
 
     /// <summary>Creates the failure for an archive that contains the newest writes but cannot restore them.</summary>
@@ -109,6 +120,7 @@ internal static class ArchiveFailure
                 Hints = ["graft backup FILE, to create a backup that doesn't depend on the archive", "graft doctor"],
             },
             RestorePointUnavailableException missing => RestorePointText.Describe(missing, archive),
+            AmbiguousTimeException ambiguous => RestorePointText.Describe(ambiguous, archive),
             _ when IsFull(failed) => new Failure(FailureCode.Error, "the disk is full, so nothing was restored")
             {
                 Facts =

@@ -13,6 +13,11 @@ internal sealed class ArchiveInput
         HelpName = "path",
     };
 
+    private readonly Option<bool> _allowsPlain = new("--allow-unencrypted")
+    {
+        Description = "Also read objects from before the key was added, which can't be authenticated",
+    };
+
     private readonly Option<string?> _id = new("--cluster-id")
     {
         Description = "Cluster to read, if several share the archive (listed by graft archive)",
@@ -28,6 +33,7 @@ internal sealed class ArchiveInput
     internal void AddTo(GraftVerb verb, bool isOfOne = true)
     {
         verb.Options.Add(_key);
+        verb.Options.Add(_allowsPlain);
         if (isOfOne)
         {
             verb.Options.Add(_id);
@@ -41,14 +47,27 @@ internal sealed class ArchiveInput
         ArchiveUrl location = ArchiveUrl.Parse(url, out string? error) ?? throw Failure.Usage(error!.TrimEnd('.'));
         string? key = run.Typed.GetValue(_key)
             ?? (run.Terminal.Variable(SettingCatalog.ArchiveKey.Variable) is { Length: > 0 } set ? set : null);
+        ArchiveKeys keys;
         try
         {
-            ArchiveKeys keys = key is null ? ArchiveKeys.None : new ArchiveKeys(ArchiveKey.ReadFile(key));
-            return new OpenArchive(ArchiveStores.Open(location, run.Terminal.Time), keys, url);
+            keys = key is null ? ArchiveKeys.None : new ArchiveKeys(ArchiveKey.ReadFile(key));
         }
         catch (ArchiveException exception)
         {
             throw new FailureException(ArchiveFailure.Of(exception));
+        }
+
+        try
+        {
+            return new OpenArchive(
+                new RetryingStore(ArchiveStores.Open(location, run.Terminal.Time), run.Terminal.Time),
+                run.Typed.GetValue(_allowsPlain) ? keys.AcceptingPlain() : keys,
+                url
+            );
+        }
+        catch (ArchiveException exception)
+        {
+            throw Failure.Usage(exception.Message.TrimEnd('.'));
         }
     }
 

@@ -28,11 +28,17 @@ internal sealed class ArchiveRestore
         HelpName = "path",
     };
 
+    private readonly Option<bool> _allowsOlder = new("--allow-older")
+    {
+        Description = "If an archive can't restore the requested point, restore the nearest earlier one",
+    };
+
     internal void AddTo(GraftVerb verb)
     {
         verb.Options.Add(_before);
         verb.Options.Add(_at);
         verb.Options.Add(_to);
+        verb.Options.Add(_allowsOlder);
         _input.AddTo(verb);
     }
 
@@ -40,7 +46,9 @@ internal sealed class ArchiveRestore
     /// <exception cref="FailureException">An archive-only flag was used with a file.</exception>
     internal bool IsArchiveRestore(Invocation run, string given)
     {
-        Option<string?>? typed = Array.Find([_before, _at, _to], option => run.Typed.GetValue(option) is not null);
+        Option? typed = run.Typed.GetValue(_allowsOlder)
+            ? _allowsOlder
+            : Array.Find([_before, _at, _to], option => run.Typed.GetValue(option) is not null);
         return typed is null || !File.Exists(given)
             ? typed is not null || ArchiveInput.IsArchive(given)
             : throw Failure.Usage(
@@ -69,6 +77,7 @@ internal sealed class ArchiveRestore
                     json.WriteNumber("entry", restored.Last.Value);
                     json.WriteString("time", RestorePointText.ForScripts(restored.Time));
                     json.WriteBoolean("archiveEnds", restored.IsEnd);
+                    json.WriteBoolean("older", restored.Fallback is not null);
                 })
             : run.IsQuiet ? ""
             : $"{path}  {restored.Database.Summary}\ncontains {restored.Place}\n"
@@ -91,9 +100,15 @@ internal sealed class ArchiveRestore
             archive,
             _input,
             restorePoint,
+            run.Typed.GetValue(_allowsOlder),
             path,
             cancellation
         );
+        if (restored.Fallback is { } reason)
+        {
+            run.Inform($"restored an older point than requested, with {restored.Place}. {reason.Message}");
+        }
+
         if (restored.IsEnd)
         {
             run.Inform("the archive ends before the requested time; any later writes are not included");

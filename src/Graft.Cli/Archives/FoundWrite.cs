@@ -3,7 +3,7 @@ using Graft.Storage;
 
 namespace Graft.Cli;
 
-/// <summary>A write from an archived log, in searchable form.</summary>
+/// <summary>A write from an archived log, for display.</summary>
 /// <param name="Index">The log index.</param>
 /// <param name="Time">When the leader accepted the write.</param>
 /// <param name="User">The user whose permissions applied, or null if the write was unrestricted.</param>
@@ -33,9 +33,6 @@ internal sealed record FoundWrite(ulong Index, DateTimeOffset Time, string? User
         });
         return found;
     }
-
-    /// <summary>Whether the write contains the given string, ignoring case and differences in whitespace.</summary>
-    internal bool Has(string text) => OnOneLine(Text).Contains(OnOneLine(text), StringComparison.OrdinalIgnoreCase);
 
     internal static string OnOneLine(string text) =>
         string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));

@@ -63,18 +63,18 @@ internal static class RestorePointText
                 Facts =
                 [
                     "the archive has no base snapshot of the database. The nodes normally upload one within minutes",
+                    .. Cause(missing),
                 ],
                 Hints = ["graft doctor"],
             };
         }
 
-        LogIndex? earlier =
-            missing.Answer.Obstacle == RestoreObstacle.TooOld
-                ? null
-                : restorable
-                    .Where(range => gap is null || range.Last < gap.Value.First)
-                    .Select(static range => (LogIndex?)range.Last)
-                    .Max();
+        LogIndex? earlier = missing.Earlier;
+        if (missing.IsEndLost)
+        {
+            return DescribeLostEnd(missing, archive);
+        }
+
         LogIndex? later =
             missing.Answer.Obstacle == RestoreObstacle.NotYet
                 ? null
@@ -93,14 +93,10 @@ internal static class RestorePointText
 
         return new Failure(FailureCode.Refused, DescribeObstacle(missing.Answer))
         {
-            Facts =
-            [
-                .. missing.InnerException is { } cause ? [cause.Message.TrimEnd('.')] : Array.Empty<string>(),
-                .. Nearest("earlier", earlier),
-                .. Nearest("later", later),
-            ],
+            Facts = [.. Cause(missing), .. Nearest("earlier", earlier), .. Nearest("later", later)],
             Hints =
             [
+                .. ArchiveFailure.HintsFor(missing.InnerException),
                 .. new[] { earlier, later }
                     .OfType<LogIndex>()
                     .Select(entry =>
@@ -110,6 +106,50 @@ internal static class RestorePointText
             ],
         };
     }
+
+    /// <summary>Explains that a time doesn't identify a state, and offers the states that it may refer to.</summary>
+    internal static Failure Describe(AmbiguousTimeException ambiguous, OpenArchive archive) =>
+        new(FailureCode.Refused, "the state at that time is unknown, because a node's clock was wrong")
+        {
+            Facts =
+            [
+                ambiguous.Message.TrimEnd('.'),
+                $"the candidates are the states after entries {Words.Number(ambiguous.Earliest.Value)} - "
+                    + Words.Number(ambiguous.Latest.Value),
+            ],
+            Hints =
+            [
+                $"graft archive find {ShellWord.Of(archive.Url)} TEXT, to find the entry of a write",
+                .. new[] { ambiguous.Latest, ambiguous.Earliest }
+                    .Distinct()
+                    .Select(entry =>
+                        $"graft restore {ShellWord.Of(archive.Url)} --before {entry.Next.Value} --to FILE"
+                    ),
+            ],
+        };
+
+    private static Failure DescribeLostEnd(RestorePointUnavailableException missing, OpenArchive archive) =>
+        new(FailureCode.Findings, "the newest writes can't be restored")
+        {
+            Facts =
+            [
+                .. Cause(missing),
+                .. missing.Answer.Missing is { Lacking: [var first, ..] } gap
+                    ? [$"the archive is missing {Describe(first)}{Between(gap)}"]
+                    : Array.Empty<string>(),
+                .. Nearest("earlier", missing.Earlier),
+            ],
+            Hints =
+            [
+                .. ArchiveFailure.HintsFor(missing.InnerException),
+                $"graft restore {ShellWord.Of(archive.Url)} --allow-older --to FILE, to accept the loss "
+                    + "of later writes",
+                $"graft archive {ShellWord.Of(archive.Url)}",
+            ],
+        };
+
+    private static IEnumerable<string> Cause(RestorePointUnavailableException missing) =>
+        missing.InnerException is { } cause ? [cause.Message.TrimEnd('.')] : [];
 
     private static string DescribeObstacle(RestorePlanResult result) =>
         result switch

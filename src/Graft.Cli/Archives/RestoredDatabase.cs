@@ -17,6 +17,9 @@ internal sealed record RestoredDatabase(
     bool IsEnd
 )
 {
+    /// <summary>The reason why an older point than the requested one was restored, if so.</summary>
+    internal Exception? Fallback { get; init; }
+
     /// <summary>Describes the last write included, for display.</summary>
     internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {RestorePointText.Of(Time)}";
 
@@ -27,6 +30,7 @@ internal sealed record RestoredDatabase(
         OpenArchive archive,
         ArchiveInput input,
         RestorePoint restorePoint,
+        bool allowsOlder,
         string path,
         CancellationToken cancellation
     )
@@ -38,7 +42,16 @@ internal sealed record RestoredDatabase(
             GroupSource source = await input.FindAsync(run, archive, cancellation);
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
-            await replay.GoToAsync(restorePoint, cancellation);
+            Exception? fallback = null;
+            if (allowsOlder)
+            {
+                fallback = await replay.GoToOrBeforeAsync(restorePoint, cancellation);
+            }
+            else
+            {
+                await replay.GoToAsync(restorePoint, cancellation);
+            }
+
             string partial = scratch.PathOf("restored.db");
             await CopyAsync(replay, partial, cancellation);
             LocalDatabase database = LocalDatabase.Check(partial, run.SqliteLibrary);
@@ -52,7 +65,10 @@ internal sealed record RestoredDatabase(
                 replay.Applied.Index,
                 replay.Time,
                 replay.IsEnd
-            );
+            )
+            {
+                Fallback = fallback,
+            };
         });
     }
 

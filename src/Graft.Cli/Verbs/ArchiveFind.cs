@@ -30,8 +30,8 @@ internal static class ArchiveFind
             Remarks =
             [
                 "The search ignores case and differences in whitespace. The user is shown only",
-                "for writes made with restricted permissions. Requests larger than 512 KiB and",
-                "imported files aren't searched.",
+                "for writes made with restricted permissions. Uploaded database files aren't",
+                "searched. The exit code is 8 if part of the log is missing or unreadable.",
             ],
         };
         input.AddTo(verb);
@@ -42,26 +42,32 @@ internal static class ArchiveFind
                 : DateTimeOffset.MinValue;
             string searched = run.Typed.GetValue(text)!;
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
-            List<FoundWrite> found = await ArchiveFailure.CatchAsync(archive, async () =>
+            WriteSearchResult result = await ArchiveFailure.CatchAsync(archive, async () =>
+                await new WriteSearch(searched, first).RunAsync(
+                    await input.FindAsync(run, archive, cancellation),
+                    run.Terminal.Time,
+                    cancellation
+                )
+            );
+            foreach (string line in result.Warnings.Concat(result.Unread.SelectMany(KeyHints).Distinct()))
             {
-                using var scan = new LogScan(await input.FindAsync(run, archive, cancellation), first);
-                List<FoundWrite> writes = await SearchAsync(scan, searched, first, cancellation);
-                foreach (ArchiveException error in scan.Unread)
-                {
-                    run.Inform($"{error.Message} Entries stored only in that object were not searched.");
-                }
+                run.Inform(line);
+            }
 
-                return writes;
-            });
+            IEnumerable<string> KeyHints(ArchiveException error) =>
+                result.IsComplete ? [] : ArchiveFailure.HintsFor(error);
+
+            IReadOnlyList<MatchedWrite> found = result.Writes;
+            int exitCode = result.IsComplete ? 0 : (int)FailureCode.Findings;
             await run.Terminal.Data.WriteAsync(
-                run.IsJson ? Json(found)
+                run.IsJson ? Json(result)
                 : found.Count == 0 ? ""
                 : Table(run, found, searched)
             );
             if (found.Count == 0)
             {
                 run.Inform("no matching writes found");
-                return 0;
+                return exitCode;
             }
 
             string quotedUrl = ShellWord.Of(archive.Url);
@@ -70,30 +76,11 @@ internal static class ArchiveFind
             run.Inform(
                 $"to restore the earlier state: {run.Terminal.Name} restore {quotedUrl} --before {entry} --to FILE"
             );
-            return 0;
+            return exitCode;
         });
     }
 
-    private static async Task<List<FoundWrite>> SearchAsync(
-        LogScan scan,
-        string text,
-        DateTimeOffset since,
-        CancellationToken cancellation
-    )
-    {
-        var found = new List<FoundWrite>();
-        while (await scan.ReadAsync(cancellation) is { } entry)
-        {
-            if (FoundWrite.Of(entry) is { } write && write.Time >= since && write.Has(text))
-            {
-                found.Add(write);
-            }
-        }
-
-        return found;
-    }
-
-    private static string Table(Invocation run, List<FoundWrite> found, string searched) =>
+    private static string Table(Invocation run, IReadOnlyList<MatchedWrite> found, string searched) =>
         run.Shape.Of(
             [">entry", "time", "user", "statement"],
             found.Select(write =>
@@ -118,10 +105,10 @@ internal static class ArchiveFind
         return from.Length <= TextWidth ? from : $"{from[..KeptWidth]} ...";
     }
 
-    private static string Json(List<FoundWrite> found) => JsonText.OfKind("FoundWrites", json =>
+    private static string Json(WriteSearchResult result) => JsonText.OfKind("FoundWrites", json =>
         {
             json.WriteStartArray("writes");
-            foreach (FoundWrite write in found)
+            foreach (MatchedWrite write in result.Writes)
             {
                 json.WriteStartObject();
                 json.WriteNumber("index", write.Index);
@@ -129,6 +116,14 @@ internal static class ArchiveFind
                 json.WriteString("user", write.User);
                 json.WriteString("statement", write.Text);
                 json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteBoolean("complete", result.IsComplete);
+            json.WriteStartArray("warnings");
+            foreach (string warning in result.Warnings)
+            {
+                json.WriteStringValue(warning);
             }
 
             json.WriteEndArray();

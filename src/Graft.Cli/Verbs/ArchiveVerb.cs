@@ -56,7 +56,9 @@ internal static class ArchiveVerb
         var parts = new List<Part>();
         foreach (ClusterId cluster in await archive.ListAsync(cancellation))
         {
-            Inventory found = await new InventoryReader(archive.Store, cluster, archive.Keys).ReadAsync(cancellation);
+            // As in a restore, an unencrypted tail's table counts as part of the listing.
+            var reader = new InventoryReader(archive.Store, cluster, archive.Keys.AcceptingPlain());
+            Inventory found = await reader.ReadAsync(cancellation);
             if (found.Locked is { } locked)
             {
                 throw locked;

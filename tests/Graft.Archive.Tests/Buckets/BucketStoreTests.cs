@@ -100,7 +100,12 @@ public sealed class BucketStoreTests : IDisposable
     public async Task Credentials_are_read_again_after_a_minute_and_after_a_refusal()
     {
         HttpStatusCode status = HttpStatusCode.OK;
-        var storage = new ScriptedStorage(_ => new(status) { Content = new StringContent("<ListBucketResult/>") });
+        var storage = new ScriptedStorage(_ =>
+            new(status)
+            {
+                Content = new StringContent("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"),
+            }
+        );
         var time = new VirtualTime { MovesPerLook = TimeSpan.TicksPerSecond };
         using BucketStore store = Open(storage, Url with { Credentials = _file }, time);
 

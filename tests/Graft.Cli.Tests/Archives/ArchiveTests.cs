@@ -119,6 +119,29 @@ public sealed class ArchiveTests
     }
 
     [Fact]
+    public async Task Writes_after_a_gap_are_dropped_only_with_allow_older()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync($"{Orders}; INSERT INTO orders(buyer) VALUES ('ada')");
+        await server.SealAsync();
+        await server.KeepBaseAsync();
+        await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('bob')");
+        await server.SealAsync(isKept: false);
+        await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('cy')");
+        await server.SealAsync();
+        string[] restore = ["restore", server.Archive, "--to", server.PathOf("older.db")];
+
+        TestTerminal refused = await new TestTerminal().ExpectAsync(8, restore);
+        TestTerminal older = await new TestTerminal().ExpectAsync(0, [.. restore, "--allow-older"]);
+        TestTerminal found = await new TestTerminal().ExpectAsync(8, "archive", "find", server.Archive, "bob");
+
+        Assert.Contains("--allow-older", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("restored an older point", older.Talk, StringComparison.Ordinal);
+        Assert.Equal("ada", Buyers(restore[^1]));
+        Assert.Contains("were not searched", found.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_archive_without_a_restore_point_reports_an_error()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

@@ -1,0 +1,88 @@
+namespace Graft.Archive;
+
+/// <summary>A search for the archived writes that contain a text.</summary>
+/// <param name="Text">The text to find in SQL and bound values, ignoring case and differences in whitespace.</param>
+/// <param name="Since">Earlier writes are ignored.</param>
+internal sealed record WriteSearch(string Text, DateTimeOffset Since)
+{
+    // A request that ends after Since may have sent its first parts earlier.
+    private static readonly TimeSpan PartsLead = TimeSpan.FromHours(1);
+
+    /// <summary>The most matches to return. The newest ones are kept.</summary>
+    internal int MatchesMax { get; init; } = int.MaxValue;
+
+    /// <summary>A longer statement is cut to about this many characters around the match.</summary>
+    internal int TextLengthMax { get; init; } = 1 << 20;
+
+    /// <exception cref="ArchiveException">The storage doesn't respond, or the key is missing.</exception>
+    internal async Task<WriteSearchResult> RunAsync(
+        GroupSource source,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
+    {
+        var pattern = new TextPattern(Text);
+        var matcher = new CommandMatcher(pattern);
+        var found = new Queue<MatchedWrite>();
+        long count = 0;
+        using var scan = new LogScan(source, Since.Year > 1 ? Since - PartsLead : Since);
+        while (await scan.ReadAsync(cancellation) is { } entry)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (matcher.Match(entry) is { } write && write.Time >= Since)
+            {
+                string text =
+                    write.Text.Length <= TextLengthMax
+                        ? write.Text
+                        : pattern.Excerpt(write.Text, TextLengthMax / 2) ?? $"{write.Text[..TextLengthMax]}…";
+                found.Enqueue(write with { Text = text });
+                if (++count > MatchesMax)
+                {
+                    found.Dequeue();
+                }
+            }
+        }
+
+        ArchiveException? later = scan.FindLaterWrites(time.GetUtcNow());
+        IReadOnlyList<IndexRange> gaps = scan.Gaps;
+        return new([.. found], count, gaps, later, scan.Unread);
+    }
+}
+
+/// <summary>A write that contains the search text.</summary>
+/// <param name="Index">The log index at which the write took effect.</param>
+/// <param name="Time">When the leader accepted the write.</param>
+/// <param name="User">The user whose permissions applied, or null if the write was unrestricted.</param>
+/// <param name="Text">The SQL text, followed by the bound values.</param>
+internal sealed record MatchedWrite(ulong Index, DateTimeOffset Time, string? User, string Text);
+
+/// <summary>The writes that a search found, and the parts of the log that it couldn't search.</summary>
+/// <param name="Writes">The matches, in log order.</param>
+/// <param name="Count">The number of matches, including those beyond <see cref="WriteSearch.MatchesMax"/>.</param>
+/// <param name="Gaps">The entries that are missing or unreadable.</param>
+/// <param name="LaterWrites">The error for an unusable object that may have the newest writes, if any.</param>
+/// <param name="Unread">The errors for unreadable objects. Other objects may have had the same entries.</param>
+internal sealed record WriteSearchResult(
+    IReadOnlyList<MatchedWrite> Writes,
+    long Count,
+    IReadOnlyList<IndexRange> Gaps,
+    ArchiveException? LaterWrites,
+    IReadOnlyList<ArchiveException> Unread
+)
+{
+    internal bool IsComplete => Gaps.Count == 0 && LaterWrites is null;
+
+    /// <summary>Sentences that say what wasn't searched, and why.</summary>
+    internal IEnumerable<string> Warnings =>
+        [
+            .. Unread
+                .Where(each => each != LaterWrites && (Gaps.Count > 0 || each.Error != ArchiveError.WrongKey))
+                .Select(static each => each.Message),
+            .. Gaps.Select(static gap =>
+                $"Entries {gap.First.Value} to {gap.Last.Value} are missing or unreadable, and were not searched."
+            ),
+            .. LaterWrites is { } later
+                ? [$"{later.Message} The newest writes may not have been searched."]
+                : Array.Empty<string>(),
+        ];
+}
