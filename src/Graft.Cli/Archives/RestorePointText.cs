@@ -109,7 +109,7 @@ internal static class RestorePointText
 
     /// <summary>Explains that a time doesn't identify a state, and offers the states that it may refer to.</summary>
     internal static Failure Describe(AmbiguousTimeException ambiguous, OpenArchive archive) =>
-        new(FailureCode.Refused, "the state at that time is unknown, because a node's clock was wrong")
+        new(FailureCode.Refused, "a node's clock was wrong, so that time is ambiguous")
         {
             Facts =
             [

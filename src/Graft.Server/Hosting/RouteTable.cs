@@ -86,6 +86,7 @@ internal static class RouteTable
         (AdministrationApi administration, EventStream events) = (services.Administration, services.Events);
         var members = new MembersApi(cluster);
         var accounts = new AccountsApi(cluster, database, TimeProvider.System);
+        var archiveSearch = new ArchiveSearchApi(cluster, services.Database);
         return
         [
             new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
@@ -127,6 +128,16 @@ internal static class RouteTable
             new Route("/api/v1/archive", RequiredPermission.Login)
             {
                 Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
+            },
+            new Route("/api/v1/archive/search", RequiredPermission.Administrator)
+            {
+                Post = archiveSearch.SearchAsync,
+                PostReads = true,
+            },
+            new Route("/api/v1/archive/undo-plan", RequiredPermission.Administrator)
+            {
+                Post = archiveSearch.PlanUndoAsync,
+                PostReads = true,
             },
             new Route("/api/v1/settings", RequiredPermission.Administrator)
             {

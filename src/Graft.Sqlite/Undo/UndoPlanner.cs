@@ -17,9 +17,6 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed class UndoPlanner
 {
-    // More rows exceed a node's limits for one script (docs/reference/limits.md). This also bounds memory.
-    private const int RowsMax = 2_000_000;
-
     // Each trial with placeholders finds only the next row of a chain that a later row blocks. This bounds their work.
     private const int DisplacementsMax = 20_000;
 
@@ -69,7 +66,8 @@ internal sealed class UndoPlanner
                     + $"PRAGMA foreign_keys={(request.EnforcesForeignKeys ? "ON" : "OFF")}; BEGIN"
             );
             return new UndoPlanner(database, request, tables.FindAll(static t => t.Virtual is null), script).Plan(
-                tables.FindAll(static table => table.Virtual is not null)
+                tables.FindAll(static table => table.Virtual is not null),
+                request.RowsMax
             );
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
@@ -83,9 +81,9 @@ internal sealed class UndoPlanner
 
     private static string PathOf(string path) => SqlLiteral.Of(RawText.From(Path.GetFullPath(path)));
 
-    private UndoPlan Plan(List<DumpedTable> virtualTables)
+    private UndoPlan Plan(List<DumpedTable> virtualTables, int rowsMax)
     {
-        int rowsLeft = RowsMax;
+        int rowsLeft = rowsMax;
         foreach (ComparedTable table in _tables)
         {
             _schema.Compare(table, rowsLeft);
@@ -93,8 +91,10 @@ internal sealed class UndoPlanner
             if (rowsLeft < 0)
             {
                 throw new DatabaseFileException(
-                    "the write changed more than 2 million rows, which is too many for one transaction; use graft "
-                        + "restore with --before and --to instead"
+                    rowsMax < UndoRequest.ScriptRowsMax
+                        ? "the write changed too many rows for a preview; use graft archive undo with --dry-run instead"
+                        : "the write changed more than 2 million rows, which is too many for one transaction; use "
+                            + "graft restore with --before and --to instead"
                 );
             }
 

@@ -16,6 +16,12 @@ internal sealed record UndoRequest(
     bool EnforcesForeignKeys
 )
 {
+    /// <summary>More rows exceed a node's limits for one script (docs/reference/limits.md).</summary>
+    internal const int ScriptRowsMax = 2_000_000;
+
+    /// <summary>The most rows that the write may have changed, which bounds memory. A preview may lower it.</summary>
+    internal int RowsMax { get; init; } = ScriptRowsMax;
+
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
 }

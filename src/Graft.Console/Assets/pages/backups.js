@@ -6,16 +6,20 @@ import { command, heading, notice, panel, when } from '../core/blocks.js';
 import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { nodeName, size } from '../core/format.js';
-import { live, mayChange, servingNode } from '../core/live.js';
+import { has, live, mayChange, servingNode } from '../core/live.js';
 import { to } from '../core/router.js';
 import { verdict } from '../parts/health.js';
 import { backupName, restore } from '../parts/restore.js';
+import { undoPanel } from '../parts/undo.js';
 
 /** @type {import('../core/page.js').Create} */
 export default function backups(page) {
   const all = page.load(signal => get('/api/v1/cluster', { signal, query: { scope: 'all' } }));
   const choice = { form: 'db', isSmall: false, restored: '' };
   page.every(15000, all.reload);
+
+  const undo = undoPanel(page);
+  const isArchived = () => (all.data?.nodes ?? []).some((/** @type {any} */ node) => node.own?.vitals?.archive);
 
   /** Returns the time of the latest backup that any node reports. */
   const last = () =>
@@ -167,6 +171,7 @@ export default function backups(page) {
               ),
             ),
         ),
+        has('admin') && isArchived() && undo(),
       ];
     },
   };
