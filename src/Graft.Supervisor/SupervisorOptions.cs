@@ -50,7 +50,7 @@ internal sealed record SupervisorOptions(
             }
             else if (name == "--database")
             {
-                databases.Add(PhysicalPath.ResolveDirectory(arguments[index]));
+                databases.Add(arguments[index]);
             }
             else
             {

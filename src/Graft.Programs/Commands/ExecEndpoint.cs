@@ -13,6 +13,8 @@ namespace Graft.Programs;
 /// </remarks>
 internal sealed class ExecEndpoint : IAsyncDisposable
 {
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _ended = new();
     private readonly Func<SupervisedProgram?> _running;
@@ -23,8 +25,14 @@ internal sealed class ExecEndpoint : IAsyncDisposable
     /// <param name="home">The node's data directory.</param>
     /// <param name="running">Returns the application, or null if it is not running on this machine.</param>
     /// <param name="elsewhere">Returns the machine that runs the application, if that is a different one.</param>
+    /// <param name="accept">Replaces <see cref="Socket.AcceptAsync(CancellationToken)"/> in tests.</param>
     /// <exception cref="IOException">The socket could not be created.</exception>
-    internal ExecEndpoint(string home, Func<SupervisedProgram?> running, Func<Task<string?>> elsewhere)
+    internal ExecEndpoint(
+        string home,
+        Func<SupervisedProgram?> running,
+        Func<Task<string?>> elsewhere,
+        Func<Socket, CancellationToken, ValueTask<Socket>>? accept = null
+    )
     {
         (_running, _elsewhere, _path) = (running, elsewhere, PathIn(home));
         try
@@ -40,7 +48,7 @@ internal sealed class ExecEndpoint : IAsyncDisposable
             throw new IOException($"Can't create the socket {_path}. {exception.Message}", exception);
         }
 
-        _accepting = AcceptAsync();
+        _accepting = AcceptAsync(accept ?? (static (listener, ended) => listener.AcceptAsync(ended)));
     }
 
     internal static string PathIn(string home) => Path.Join(home, "exec.sock");
@@ -54,20 +62,27 @@ internal sealed class ExecEndpoint : IAsyncDisposable
         File.Delete(_path);
     }
 
-    private async Task AcceptAsync()
+    private async Task AcceptAsync(Func<Socket, CancellationToken, ValueTask<Socket>> accept)
     {
         var serving = new List<Task>();
         try
         {
             while (true)
             {
-                Socket caller = await _listener.AcceptAsync(_ended.Token);
-                serving.RemoveAll(static each => each.IsCompleted);
-                serving.Add(ServeAsync(caller));
+                try
+                {
+                    Socket caller = await accept(_listener, _ended.Token);
+                    serving.RemoveAll(static each => each.IsCompleted);
+                    serving.Add(ServeAsync(caller));
+                }
+                catch (SocketException)
+                {
+                    // The error may be temporary, such as a lack of file descriptors. Callers wait in the backlog.
+                    await Task.Delay(RetryDelay, _ended.Token);
+                }
             }
         }
-        catch (Exception exception)
-            when (exception is OperationCanceledException or SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
         {
             await Task.WhenAll(serving);
         }

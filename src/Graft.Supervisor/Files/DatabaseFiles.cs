@@ -27,10 +27,11 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         const int SharedMapping = 1;
         const int Readable = 1;
 
-        Path = path;
+        Path = PhysicalPath.ResolveDirectory(path);
 
-        // SQLite creates its other files next to the symlink's target, not next to the symlink.
-        path = PhysicalPath.Resolve(path);
+        // SQLite creates its other files next to the symlink's target, not next to the symlink. Replacing any link
+        // or directory on the way would send the application's next connection to a file that isn't replicated.
+        path = PhysicalPath.Resolve(path, AddPathPart);
 
         Span<byte> before = stackalloc byte[100];
         Span<byte> after = stackalloc byte[100];
@@ -47,7 +48,6 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         Log = Linux.Examine(_log).Identity;
         Shared = Linux.Examine(_shared).Identity;
         IsReopenable = SetSharedLock(isLocked: true);
-        AddPathPart(Path);
         string? real = new FileInfo($"/proc/self/fd/{_main}").LinkTarget;
         while ((real = System.IO.Path.GetDirectoryName(real)) is not null)
         {
@@ -168,8 +168,8 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     }
 
     /// <summary>
-    /// Whether a file is an ancestor directory of the database, or the symbolic link through which the database was
-    /// specified.
+    /// Whether a file is an ancestor directory of the database, or a link or directory through which the specified
+    /// path leads to it.
     /// </summary>
     internal bool IsOnPath(FileIdentity file) => _pathParts.Contains(file);
 

@@ -14,8 +14,10 @@ internal static class PhysicalPath
     private const int LinksMax = 40;
 
     /// <summary>Returns the full path without symbolic links. The file and its directories needn't exist.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="visit">Receives every directory, link and file that the resolution passes.</param>
     /// <exception cref="IOException">The links form a loop.</exception>
-    internal static string Resolve(string path)
+    internal static string Resolve(string path, Action<string>? visit = null)
     {
         int links = 0;
         return Follow(Path.IsPathRooted(path) ? "" : Environment.CurrentDirectory, path);
@@ -33,6 +35,7 @@ internal static class PhysicalPath
                 else if (name is not ("" or "."))
                 {
                     string next = Path.Join(resolved, name);
+                    visit?.Invoke(next);
                     resolved =
                         new FileInfo(next).LinkTarget is not { } target ? next
                         : ++links <= LinksMax ? Follow(resolved, target)

@@ -251,6 +251,26 @@ public sealed class WriteCallTests : IDisposable
         Assert.Equal((0, "1\n2\n3\n4\n"), (node.WaitForExit(), node.Output));
     }
 
+    [Fact]
+    public void No_link_or_directory_on_the_way_to_a_database_can_be_replaced()
+    {
+        Directory.CreateDirectory(Path.Join(_folder.Folder, "data"));
+        Directory.CreateDirectory(Path.Join(_folder.Folder, "site"));
+        Directory.CreateSymbolicLink(Path.Join(_folder.Folder, "volume"), "data");
+        Directory.CreateSymbolicLink(Path.Join(_folder.Folder, "site/current"), "../volume");
+        using NodeDouble node = _folder.StartWith(
+            ["site/current/app.db"],
+            "sh",
+            "-c",
+            """
+            ln -sfn .. site/current || echo 1; rm volume || echo 2; mv site old || echo 3
+            ln -s data other && ln -sfn site other && rm other && echo 4
+            """
+        );
+
+        Assert.Equal((0, "1\n2\n3\n4\n"), (node.WaitForExit(), node.Output));
+    }
+
     [Theory]
     [InlineData("site/current/app.db")]
     [InlineData("site/current/../../shared/app.db")]
