@@ -18,10 +18,9 @@ internal sealed class Failures : IExceptionHandler
             return false;
         }
 
-        httpContext.Response.StatusCode =
-            exception is UnknownOutcomeException
-                ? StatusCodes.Status504GatewayTimeout
-                : StatusCodes.Status503ServiceUnavailable;
+        httpContext.Response.StatusCode = exception is UnknownOutcomeException or SessionExpiredException
+            ? StatusCodes.Status504GatewayTimeout
+            : StatusCodes.Status503ServiceUnavailable;
         await httpContext.Response.WriteAsync(exception.Message, cancellationToken);
         return true;
     }

@@ -37,7 +37,7 @@ internal static class SchemaCollections
             SELECT t.name AS TABLE_NAME, c.name AS COLUMN_NAME, c.cid AS ORDINAL_POSITION, c.type AS DATA_TYPE,
                 c."notnull" = 0 AS IS_NULLABLE, c.dflt_value AS COLUMN_DEFAULT, c.pk > 0 AS PRIMARY_KEY
             FROM (SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND {Names}
-                AND name = ifnull($0, name)) AS t, pragma_table_xinfo(t.name) AS c
+                AND name = ifnull($0, name)) AS t, temp.pragma_table_xinfo(t.name) AS c
             WHERE c.hidden <> 1 AND c.name = ifnull($1, c.name) ORDER BY t.name, c.cid
             """
         ),
@@ -47,7 +47,7 @@ internal static class SchemaCollections
             $"""
             SELECT t.name AS TABLE_NAME, i.name AS INDEX_NAME, i."unique" AS IS_UNIQUE, i.origin = 'pk' AS PRIMARY_KEY
             FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND {Names} AND name = ifnull($0, name)) AS t,
-                pragma_index_list(t.name) AS i
+                temp.pragma_index_list(t.name) AS i
             WHERE i.name = ifnull($1, i.name) ORDER BY t.name, i.name
             """
         ),
@@ -57,7 +57,7 @@ internal static class SchemaCollections
             $"""
             SELECT t.name AS TABLE_NAME, i.name AS INDEX_NAME, c.name AS COLUMN_NAME, c.seqno AS ORDINAL_POSITION
             FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND {Names} AND name = ifnull($0, name)) AS t,
-                pragma_index_list(t.name) AS i, pragma_index_info(i.name) AS c
+                temp.pragma_index_list(t.name) AS i, temp.pragma_index_info(i.name) AS c
             WHERE i.name = ifnull($1, i.name) ORDER BY t.name, i.name, c.seqno
             """
         ),
@@ -69,7 +69,7 @@ internal static class SchemaCollections
                 k."table" AS REFERENCED_TABLE_NAME, k."to" AS REFERENCED_COLUMN_NAME, k.on_update AS UPDATE_RULE,
                 k.on_delete AS DELETE_RULE
             FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND {Names} AND name = ifnull($0, name)) AS t,
-                pragma_foreign_key_list(t.name) AS k
+                temp.pragma_foreign_key_list(t.name) AS k
             ORDER BY t.name, k.id, k.seq
             """
         ),

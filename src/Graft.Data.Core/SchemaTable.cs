@@ -96,11 +96,11 @@ internal static class SchemaTable
     {
         const string Columns = """
             SELECT c.name, c."notnull", c.pk, c.type,
-                EXISTS (SELECT 1 FROM pragma_index_list($table) AS i WHERE i."unique" AND i.partial = 0
-                    AND (SELECT group_concat(x.name, char(0)) FROM pragma_index_info(i.name) AS x) = c.name),
-                (SELECT count(*) FROM pragma_table_xinfo($table) AS k WHERE k.pk > 0),
+                EXISTS (SELECT 1 FROM temp.pragma_index_list($table) AS i WHERE i."unique" AND i.partial = 0
+                    AND (SELECT group_concat(x.name, char(0)) FROM temp.pragma_index_info(i.name) AS x) = c.name),
+                (SELECT count(*) FROM temp.pragma_table_xinfo($table) AS k WHERE k.pk > 0),
                 (SELECT sql LIKE '%AUTOINCREMENT%' FROM sqlite_master WHERE name = $table AND type = 'table')
-            FROM pragma_table_xinfo($table) AS c
+            FROM temp.pragma_table_xinfo($table) AS c
             """;
         var columns = new Dictionary<string, TableColumn>(StringComparer.OrdinalIgnoreCase);
         using GraftCommand command = connection.CreateCommand();

@@ -22,7 +22,7 @@ internal sealed class GraftDatabaseCreator(
 
     // Views come first, then virtual tables, which drop their own shadow tables.
     private const string ListTables = """
-        SELECT "type" = 'view', "name" FROM pragma_table_list
+        SELECT "type" = 'view', "name" FROM temp.pragma_table_list
         WHERE "schema" = 'main' AND "type" IN ('view', 'virtual', 'table')
             AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~' AND "name" NOT LIKE '~_graft~_%' ESCAPE '~'
         ORDER BY "type" = 'table', "type" = 'virtual', "name";

@@ -27,7 +27,7 @@ internal sealed class GraftDatabaseModelFactory(
         WHERE "sql" IS NOT NULL AND "name" NOT LIKE '~_graft~_%' ESCAPE '~' AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~'
             AND "name" <> '__EFMigrationsLock'
             AND "type" IN ('table', 'view', 'index')
-            AND "tbl_name" NOT IN (SELECT "name" FROM pragma_table_list WHERE "type" = 'shadow')
+            AND "tbl_name" NOT IN (SELECT "name" FROM temp.pragma_table_list WHERE "type" = 'shadow')
         ORDER BY "type" = 'table' DESC, "type" = 'index' DESC, "item"."rowid";
         """;
 

@@ -1,4 +1,3 @@
-using Graft.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -10,9 +9,6 @@ namespace Graft.Grpc;
 /// <summary>Extension methods that expose a node over gRPC on the application's web server.</summary>
 public static class GraftGrpcExtensions
 {
-    // The largest command that a node accepts, plus space for the other fields.
-    private const int MessageBytesMax = WireLimits.CallBodyBytesMax + 1024;
-
     /// <summary>Registers the services that <see cref="MapGraftGrpc"/> requires.</summary>
     /// <remarks>
     /// The node is either the one registered by <c>AddGraft</c>, or a <see cref="GraftNode"/> that the application has
@@ -37,7 +33,7 @@ public static class GraftGrpcExtensions
             .AddGrpc()
             .AddServiceOptions<GroupService>(static options =>
             {
-                options.MaxReceiveMessageSize = MessageBytesMax;
+                options.MaxReceiveMessageSize = RpcFailure.MessageBytesMax;
                 options.Interceptors.Add<GraftFailureInterceptor>();
             })
             .AddServiceOptions<MembersService>(static options => options.Interceptors.Add<GraftFailureInterceptor>());

@@ -23,6 +23,7 @@ public sealed class ConfigTests : IDisposable
         "f.yml:2: timeouts.election: expected a positive number of milliseconds, found 'soon'"
     )]
     [InlineData("timeouts:\n  electoin: 5", "unknown setting 'timeouts.electoin'", "did you mean: timeouts.election")]
+    [InlineData("election-timeout: 1s\ntimeouts:\n  election: 5", "f.yml:3: 'election-timeout' is set more than once")]
     [InlineData("contexts: prod", "contexts: expected an indented mapping")]
     [InlineData("contexts:\n  prod:\n    output: json", "f.yml:3: unknown setting 'output'")]
     [InlineData("- a\n- b", "expected a mapping of settings, such as 'timeout: 5s'")]

@@ -48,7 +48,10 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
         );
         if (response.IsSuccessStatusCode)
         {
-            using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
+            using JsonDocument document = NodeHttp.Parse(
+                await response.Content.ReadAsStringAsync(cancellation),
+                method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied
+            );
             JsonElement challenge = document.RootElement;
             string target = new Uri(http.BaseAddress!, path).PathAndQuery;
             return !challenge.GetProperty("required").GetBoolean()
@@ -71,7 +74,7 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
             // A request sent without a proof could arrive just after the node has started and get a 401, which is not
             // retried.
             string body = await response.Content.ReadAsStringAsync(cancellation);
-            throw new FailureException(NodeHttp.Of(response.StatusCode, body, method));
+            throw new FailureException(NodeHttp.Of(response.StatusCode, body, method, NodeHttp.Rejected));
         }
 
         if (isSecret && response.StatusCode == HttpStatusCode.Unauthorized)

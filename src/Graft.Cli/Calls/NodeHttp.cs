@@ -10,6 +10,9 @@ namespace Graft.Cli;
 /// </summary>
 internal sealed class NodeHttp : IDisposable
 {
+    /// <summary>The value of <c>X-Graft-Outcome</c> for a request that had no effect.</summary>
+    internal const string Rejected = "rejected";
+
     private readonly Invocation _run;
     private readonly HttpClient _http;
     private readonly HttpLogin _login;
@@ -99,7 +102,14 @@ internal sealed class NodeHttp : IDisposable
             using (response)
             {
                 throw new FailureException(
-                    Of(response.StatusCode, await response.Content.ReadAsStringAsync(cancellation), method)
+                    Of(
+                        response.StatusCode,
+                        await response.Content.ReadAsStringAsync(cancellation),
+                        method,
+                        response.Headers.TryGetValues("X-Graft-Outcome", out IEnumerable<string>? values)
+                            ? values.First()
+                            : null
+                    )
                 );
             }
         }
@@ -152,10 +162,21 @@ internal sealed class NodeHttp : IDisposable
         && response.Content.Headers.ContentType?.MediaType == "application/json";
 
     /// <summary>Creates the failure for an HTTP error response.</summary>
-    internal static Failure Of(HttpStatusCode status, string body, HttpMethod method)
+    /// <param name="status">The status code.</param>
+    /// <param name="body">The response body.</param>
+    /// <param name="method">The request's method.</param>
+    /// <param name="outcome">
+    /// The header <c>X-Graft-Outcome</c>. A server error without it, for example from a proxy, may follow a write that
+    /// was applied.
+    /// </param>
+    internal static Failure Of(HttpStatusCode status, string body, HttpMethod method, string? outcome)
     {
+        bool isUnknown =
+            method != HttpMethod.Get
+            && (outcome is null ? status >= HttpStatusCode.InternalServerError : outcome != Rejected);
         FailureCode code = status switch
         {
+            _ when isUnknown => FailureCode.UnknownOutcome,
             HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests =>
                 FailureCode.Auth,
             HttpStatusCode.ServiceUnavailable => FailureCode.NoQuorum,
@@ -165,9 +186,36 @@ internal sealed class NodeHttp : IDisposable
         };
         return new Failure(code, $"the node returned an error: {Sentence(body, status)}")
         {
-            Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
+            Outcome =
+                method == HttpMethod.Get ? Outcome.None
+                : isUnknown ? Outcome.Unknown
+                : Outcome.NotApplied,
             IsRetryable = code == FailureCode.NoQuorum,
         };
+    }
+
+    /// <summary>Parses the body of a successful response.</summary>
+    /// <param name="body">The response body.</param>
+    /// <param name="outcome">The outcome of the command if the body isn't a node's response.</param>
+    /// <exception cref="FailureException">The body is not JSON.</exception>
+    internal static JsonDocument Parse(string body, Outcome outcome)
+    {
+        try
+        {
+            return JsonDocument.Parse(body);
+        }
+        catch (JsonException)
+        {
+            throw new FailureException(
+                new Failure(
+                    outcome == Outcome.Unknown ? FailureCode.UnknownOutcome : FailureCode.Error,
+                    "the response is not valid JSON; check whether a proxy answered instead of the node"
+                )
+                {
+                    Outcome = outcome,
+                }
+            );
+        }
     }
 
     // The body is either a plain message or a JSON document that contains one.
@@ -176,8 +224,15 @@ internal sealed class NodeHttp : IDisposable
         string text = body.Trim();
         if (text.StartsWith('{'))
         {
-            using JsonDocument document = JsonDocument.Parse(text);
-            text = document.RootElement.TryGetProperty("error", out JsonElement error) ? error.ToString() : text;
+            try
+            {
+                using JsonDocument document = JsonDocument.Parse(text);
+                text = document.RootElement.TryGetProperty("error", out JsonElement error) ? error.ToString() : text;
+            }
+            catch (JsonException)
+            {
+                // Show the text as it is.
+            }
         }
 
         return text.Length > 0 ? text.TrimEnd('.') : $"HTTP {(int)status}";

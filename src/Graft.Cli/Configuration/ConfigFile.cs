@@ -132,9 +132,10 @@ internal sealed class ConfigFile
                 );
             }
 
-            if (name == ElectionKey)
+            string setting = SettingCatalog.ElectionTimeout.Key;
+            if (name == ElectionKey && !Values.TryAdd(setting, new FoundSetting($"{milliseconds}ms", Location(key))))
             {
-                Values.Add(SettingCatalog.ElectionTimeout.Key, new FoundSetting($"{milliseconds}ms", Location(key)));
+                throw Invalid(key, $"'{setting}' is set more than once");
             }
         }
     }

@@ -26,10 +26,11 @@ internal sealed class ForeignKeyChecks(
     private const string References = """
         SELECT DISTINCT m.name, k."table", lower(k."table") IN
             (SELECT lower(name) FROM sqlite_master WHERE type IN ('table', 'view'))
-        FROM sqlite_master AS m, pragma_foreign_key_list(m.name) AS k WHERE m.type='table' ORDER BY 1, 2
+        FROM sqlite_master AS m, temp.pragma_foreign_key_list(m.name) AS k WHERE m.type='table' ORDER BY 1, 2
         """;
 
-    private const string Orphans = "SELECT parent, count(*) FROM pragma_foreign_key_check(?) GROUP BY 1 ORDER BY 1";
+    private const string Orphans =
+        "SELECT parent, count(*) FROM temp.pragma_foreign_key_check(?) GROUP BY 1 ORDER BY 1";
 
     // Reading the schema is cheap, so the schema query has a separate timeout that a small limit for the row scan
     // doesn't shorten.

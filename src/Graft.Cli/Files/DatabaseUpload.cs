@@ -30,7 +30,7 @@ internal static class DatabaseUpload
             throw new FailureException(http.Broken(broken, Outcome.Unknown));
         }
 
-        using JsonDocument document = JsonDocument.Parse(body);
+        using JsonDocument document = NodeHttp.Parse(body, Outcome.Unknown);
         return ErrorIn(document.RootElement) is { } error ? throw new FailureException(Refused(description, error))
             : response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
                 ? ulong.Parse(values.First(), CultureInfo.InvariantCulture)

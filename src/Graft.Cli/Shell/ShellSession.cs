@@ -126,7 +126,8 @@ internal sealed partial class ShellSession(
         byte[] query = SqlWire.Encode(
             new SqlQuery([
                 new SqlStatement(
-                    "SELECT t.name, c.name FROM sqlite_master AS t, pragma_table_info(t.name) AS c WHERE t.type IN "
+                    "SELECT t.name, c.name FROM sqlite_master AS t, temp.pragma_table_info(t.name) AS c "
+                        + "WHERE t.type IN "
                         + "('table', 'view') AND t.name NOT LIKE '\\_graft\\_%' ESCAPE '\\'"
                 ),
             ])

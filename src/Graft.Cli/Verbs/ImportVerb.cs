@@ -404,7 +404,7 @@ internal static class ImportVerb
         // hidden is 1 for virtual table columns that SELECT * omits, and 2 or 3 for generated columns.
         var query = new SqlQuery([
             new SqlStatement(
-                "SELECT name, type, hidden > 1 FROM pragma_table_xinfo(?) WHERE hidden <> 1",
+                "SELECT name, type, hidden > 1 FROM temp.pragma_table_xinfo(?) WHERE hidden <> 1",
                 [new SqlParameter(null, SqlValue.FromText(table))]
             ),
         ])

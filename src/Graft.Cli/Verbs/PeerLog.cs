@@ -23,23 +23,24 @@ internal static class PeerLog
         CancellationToken cancellation
     )
     {
-        ulong count = (from, to) switch
+        if (from > to)
         {
-            ({ } first, { } last) when first > last => throw Failure.Usage(
-                $"--from {first.Value} must not be greater than --to {last.Value}"
-            ),
-            ({ } first, { } last) => Math.Min(EntriesMax, last.Value - first.Value + 1),
-            (null, { } last) => Math.Min(EntriesByDefault, last.Value),
-            _ => (ulong)(text is not null || from is not null ? EntriesMax : EntriesByDefault),
-        };
+            throw Failure.Usage($"--from {from.Value.Value} must not be greater than --to {to.Value.Value}");
+        }
+
         using var http = new NodeHttp(run, run.Seeds.Addresses);
-        (ulong commit, LogRow[] all) = await FetchAsync(
-            http,
-            count,
-            from?.Value ?? (to is { } end ? end.Value - count + 1 : null),
-            cancellation
-        );
-        LogRow[] entries = isSummary ? [] : Array.FindAll(all, entry => entry.Has(text));
+        (ulong commit, _) = await FetchAsync(http, 1, null, cancellation);
+        ulong last = Math.Min(to?.Value ?? commit, commit);
+        ulong lowest = text is null && last > EntriesByDefault ? last - EntriesByDefault + 1 : 1;
+        LogRow[] entries = isSummary
+            ? []
+            : await SearchAsync(
+                http,
+                from?.Value ?? await FindFirstAsync(http, lowest, last, cancellation),
+                last,
+                text,
+                cancellation
+            );
         if (run.IsJson)
         {
             await run.Terminal.Out.WriteAsync(JsonText.OfKind("Log", json =>
@@ -119,6 +120,55 @@ internal static class PeerLog
         return end.Code();
     }
 
+    private static async Task<LogRow[]> SearchAsync(
+        NodeHttp http,
+        ulong next,
+        ulong last,
+        string? text,
+        CancellationToken cancellation
+    )
+    {
+        var found = new List<LogRow>();
+        while (next <= last)
+        {
+            (_, LogRow[] page) = await FetchAsync(http, Math.Min(EntriesMax, last - next + 1), next, cancellation);
+            if (page.Length == 0)
+            {
+                break;
+            }
+
+            found.AddRange(page.Where(entry => entry.Has(text)));
+            next = page[^1].Index + 1;
+        }
+
+        return [.. found];
+    }
+
+    // Returns the first index in a range that the node hasn't compacted, or the end of the range if there is none. A
+    // node doesn't report where its log starts, so this is a binary search.
+    private static async Task<ulong> FindFirstAsync(
+        NodeHttp http,
+        ulong low,
+        ulong high,
+        CancellationToken cancellation
+    )
+    {
+        for (ulong probe = low; low < high; probe = low + ((high - low) / 2))
+        {
+            try
+            {
+                await FetchAsync(http, 1, probe, cancellation);
+                high = probe;
+            }
+            catch (FailureException compacted) when (compacted.Failure.Code == FailureCode.Refused)
+            {
+                low = probe + 1;
+            }
+        }
+
+        return low;
+    }
+
     private static async Task<(ulong Commit, LogRow[] Entries)> FetchAsync(
         NodeHttp http,
         ulong count,
@@ -131,7 +181,10 @@ internal static class PeerLog
             $"api/v1/log?count={count}{(from is { } at ? $"&from={at}" : "")}"
         );
         using HttpResponseMessage response = await http.SendAsync(HttpMethod.Get, path, null, cancellation);
-        using JsonDocument document = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellation));
+        using JsonDocument document = NodeHttp.Parse(
+            await response.Content.ReadAsStringAsync(cancellation),
+            Outcome.None
+        );
         return document.RootElement.TryGetProperty("message", out JsonElement missing)
             ? throw new FailureException(new Failure(FailureCode.Refused, missing.GetString()!))
             : (

@@ -271,7 +271,7 @@ internal static class RestoreVerb
                     + "AND NOT EXISTS (SELECT 1 FROM sqlite_master AS v WHERE v.sql LIKE 'CREATE VIRTUAL%' AND "
                     + "substr(m.name, 1, length(v.name) + 1) = v.name || '_') ORDER BY m.name"
             ),
-            new SqlStatement("SELECT page_count * 4096 FROM pragma_page_count"),
+            new SqlStatement("SELECT page_count * 4096 FROM temp.pragma_page_count"),
             new SqlStatement("PRAGMA foreign_keys"),
         ])
         {

@@ -37,6 +37,17 @@ internal static class CallEnd
         };
     }
 
+    /// <summary>
+    /// Whether a write failed on a message size limit, possibly after it was applied. gRPC reports an oversized request
+    /// and an oversized response with the same status.
+    /// </summary>
+    /// <param name="failure">The exception from gRPC.</param>
+    /// <param name="requestBytes">The size of the request.</param>
+    internal static bool MayHaveLostResponse(RpcException failure, int requestBytes) =>
+        failure.StatusCode == StatusCode.ResourceExhausted
+        && requestBytes <= RpcFailure.MessageBytesMax
+        && RpcFailure.Read(failure, default) is null;
+
     // A request cannot have been received if no connection was established, but gRPC reports all other transport
     // failures as UNAVAILABLE too. Connect errors from gRPC's SocketConnectivitySubchannelTransport appear unwrapped,
     // while later errors are wrapped in an HTTP exception.

@@ -40,7 +40,7 @@ public sealed class GraftGrpcClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        (_options, _time) = (options, time ?? TimeProvider.System);
+        (_options, _time) = (options.Copy(), time ?? TimeProvider.System);
         _nodes = new NodeChannels(options, (uint)RandomNumberGenerator.GetInt32(int.MaxValue));
     }
 
@@ -307,6 +307,15 @@ public sealed class GraftGrpcClient : IDisposable
                 {
                     V1.WriteResponse response = await node.Group.WriteAsync(request, OptionsOf(retry, cancellation));
                     return new WriteResult(new LogIndex(response.Index), response.Answer.Memory);
+                }
+                catch (RpcException failure) when (CallEnd.MayHaveLostResponse(failure, request.CalculateSize()))
+                {
+                    // A retry would exceed the same limit.
+                    throw new UnknownOutcomeException(
+                        $"{node.Name}: {failure.Status.Detail} The write may have been applied. Raise the message "
+                            + "size limits of the gRPC channel or server.",
+                        writeId
+                    );
                 }
                 catch (RpcException failure)
                 {

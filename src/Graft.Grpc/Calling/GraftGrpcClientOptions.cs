@@ -50,6 +50,11 @@ public sealed class GraftGrpcClientOptions
         Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "be at least one second");
     }
 
+    /// <summary>
+    /// Returns a shallow copy. The address list is shared, and is read only when a client is created.
+    /// </summary>
+    internal GraftGrpcClientOptions Copy() => (GraftGrpcClientOptions)MemberwiseClone();
+
     private static bool IsTime(TimeSpan time) => time > TimeSpan.Zero && time <= TimeSpan.FromDays(1);
 
     private static void Check(bool holds, string name, string requirement)

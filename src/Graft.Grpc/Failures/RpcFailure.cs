@@ -3,6 +3,7 @@ using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Google.Rpc;
 using Graft.Consensus;
+using Graft.Network;
 using Grpc.Core;
 using RpcStatus = Google.Rpc.Status;
 
@@ -14,6 +15,9 @@ namespace Graft.Grpc;
 /// </summary>
 internal static class RpcFailure
 {
+    /// <summary>The largest request that the services accept: a command, plus space for the other fields.</summary>
+    internal const int MessageBytesMax = WireLimits.CallBodyBytesMax + 1024;
+
     private const string Domain = "graft";
     private const string QueryFailed = "QUERY_FAILED";
     private const string Outcome = "outcome";

@@ -8,6 +8,8 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed class RemoteTransaction : ITransactionHost
 {
+    private static readonly TimeSpan TimeoutMax = TimeSpan.FromDays(1);
+
     private readonly Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> _query;
     private readonly Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<WriteResult>> _write;
     private readonly SqlTransactionOptions _options;
@@ -59,10 +61,24 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
 
         byte[] statements = SqlCommandCodec.Encode(request with { User = null });
-        SqlAnswer answer = SqlAnswerCodec.Decode(await CallAsync(RemoteCallKind.Execute, statements, cancellation));
+        ReadOnlyMemory<byte> encoded = await CallAsync(RemoteCallKind.Execute, statements, cancellation);
+        SqlAnswer answer = SqlAnswerCodec.Decode(encoded);
         if (answer.Refusal is { } refusal)
         {
             (IsOpen, WhyBroken) = (false, refusal);
+        }
+        else if (encoded.Length > answerBytesMax)
+        {
+            // The node applies only its own limit, because released clients send a limit that they don't mean.
+            IsOpen = false;
+            WhyBroken = new SqlFailure(
+                SqlFailure.OfRequest,
+                ResultCode.TooBig,
+                $"the result is larger than {answerBytesMax} bytes, so the transaction was rolled back; "
+                    + "select less data, or raise the result size limit"
+            );
+            _ = ReportOutcomeAsync(RolledBack());
+            return answer with { Results = [], Refusal = WhyBroken };
         }
 
         return answer;
@@ -85,6 +101,47 @@ internal sealed class RemoteTransaction : ITransactionHost
     }
 
     public async ValueTask<LogIndex?> CommitAsync(WriteOptions options, CancellationToken cancellation)
+    {
+        if (options.Session != 0)
+        {
+            throw new NotSupportedException(
+                "A remote transaction commits in the session of its write delegate. Don't set WriteOptions.Session."
+            );
+        }
+
+        if (options.Timeout <= TimeSpan.Zero)
+        {
+            return await CommitAsync(cancellation);
+        }
+
+        TimeSpan limit = options.Timeout < TimeoutMax ? options.Timeout : TimeoutMax;
+        using var timeout = new CancellationTokenSource(limit, TimeProvider.System);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            return await CommitAsync(either.Token);
+        }
+        catch (OperationCanceledException)
+            when (!cancellation.IsCancellationRequested && timeout.IsCancellationRequested)
+        {
+            // The transaction is open until the commit is submitted.
+            if (!IsOpen)
+            {
+                throw new UnknownOutcomeException(
+                    "Timed out waiting for the commit, which may still take effect.",
+                    default
+                );
+            }
+
+            Abort("the commit timed out before it was sent");
+            throw new RejectedException(
+                RejectReason.TimedOut,
+                "The commit timed out before it was sent. Nothing was applied."
+            );
+        }
+    }
+
+    private async ValueTask<LogIndex?> CommitAsync(CancellationToken cancellation)
     {
         if (IsOpen && _hasOnlyRead)
         {

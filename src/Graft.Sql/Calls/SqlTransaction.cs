@@ -93,8 +93,8 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <summary>Runs statements in the transaction, with a limit on the size of the result.</summary>
     /// <param name="request">The statements.</param>
     /// <param name="answerBytesMax">
-    /// The size limit, in bytes. A larger result is rejected and ends the transaction. Capped at 64 MiB. A remote
-    /// transaction ignores this value and always uses 16 MiB.
+    /// The size limit, in bytes. A larger result is rejected and ends the transaction. Capped at 64 MiB, or at
+    /// 16 MiB in a remote transaction.
     /// </param>
     /// <param name="cancellation">Cancels the wait, but not statements that have started.</param>
     /// <returns>The results.</returns>
@@ -133,7 +133,7 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <summary>Commits the transaction.</summary>
     /// <param name="options">
     /// The timeout and session. Without a session, the commit is resent if the response is lost. A remote transaction
-    /// ignores these options and uses those of its write delegate.
+    /// uses the session of its write delegate, and its outcome can't be looked up after this timeout.
     /// </param>
     /// <param name="cancellation">Cancels the wait, but not the commit.</param>
     /// <returns>
@@ -152,6 +152,7 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <exception cref="UnknownOutcomeException">
     /// The commit may or may not take effect. Use <c>GraftGroup.ResolveAsync</c> to find out.
     /// </exception>
+    /// <exception cref="NotSupportedException">The transaction is remote, and the options name a session.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled, and the outcome is unknown.</exception>
     public async ValueTask<LogIndex> CommitAsync(
         WriteOptions options = default,

@@ -176,6 +176,8 @@ test('Destructive statements are detected', () => {
   assert.match(danger('DELETE FROM "my table"'), /all rows in my table/);
   assert.match(danger('UPDATE a SET b = 1'), /all rows in a/);
   assert.match(danger('DROP TABLE IF EXISTS a'), /table a and all its rows/);
+  assert.match(danger('UPDATE OR IGNORE t SET b = 1'), /all rows in t\./);
+  assert.match(danger('DELETE FROM main.t'), /all rows in t\./);
   assert.equal(danger('DELETE FROM a WHERE b = 1'), null);
   assert.equal(danger('INSERT INTO a VALUES (1)'), null);
 });

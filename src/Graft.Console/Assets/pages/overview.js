@@ -157,7 +157,7 @@ function noQuorum(cluster) {
       'Restart the unreachable nodes, and the cluster recovers automatically. If their data is lost, see this guide:',
     ),
     command('graft help no-quorum'),
-    h('p', h('a', { href: to('sql', { level: 'none' }) }, `Query the local data of ${self}`), ', which may be stale.'),
+    h('p', h('a', { href: to('sql', { level: 'local' }) }, `Query the local data of ${self}`), ', which may be stale.'),
   ];
 }
 

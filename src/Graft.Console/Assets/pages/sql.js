@@ -78,9 +78,13 @@ class Desk {
     this.moved();
   }
 
-  /** Loads the statement that another page passed in the URL. */
+  /** Loads the statement and the read level that another page passed in the URL. */
   moved() {
-    const text = this.page.place.query.q;
+    const { q: text, level } = this.page.place.query;
+    if (levels.some(each => each.name === level)) {
+      reading.level = level;
+    }
+
     if (text !== undefined) {
       this.editor.text = text;
       replace(to('sql'));

@@ -30,16 +30,17 @@ export function targetOf({ sql, verb }) {
  * Returns a warning if a statement looks destructive; otherwise null.
  * @param {import('./tokens.js').Statement} statement
  */
-export function dangerOf({ sql, verb }) {
+export function dangerOf(statement) {
+  const { sql, verb } = statement;
   const words = wordsOf(sql);
   const upper = words.map(word => word.toUpperCase());
-  const nameBehind = (/** @type {string} */ word) => unquote(words[upper.indexOf(word) + 1] ?? '');
+  const target = targetOf(statement) ?? 'its table';
   if (verb === 'DELETE' && !upper.includes('WHERE')) {
-    return `This DELETE has no WHERE clause and will delete all rows in ${nameBehind('FROM')}.`;
+    return `This DELETE has no WHERE clause and will delete all rows in ${target}.`;
   }
 
   if (verb === 'UPDATE' && !upper.includes('WHERE')) {
-    return `This UPDATE has no WHERE clause and will update all rows in ${nameBehind('UPDATE')}.`;
+    return `This UPDATE has no WHERE clause and will update all rows in ${target}.`;
   }
 
   if (verb === 'DROP') {

@@ -1,0 +1,73 @@
+using System.Net;
+using System.Text;
+using Graft.Network;
+using Graft.Server;
+using Graft.Sqlite;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests how commands interpret a node's HTTP responses.</summary>
+public sealed class NodeHttpTests
+{
+    [Theory]
+    [InlineData(HttpStatusCode.BadRequest, null, false)]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "rejected", false)]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "unknown", true)]
+    [InlineData(HttpStatusCode.BadGateway, null, true)]
+    public void A_server_error_leaves_a_write_unknown_unless_the_node_rejected_it(
+        HttpStatusCode status,
+        string? outcome,
+        bool isUnknown
+    )
+    {
+        Failure failure = NodeHttp.Of(status, "{not JSON", HttpMethod.Post, outcome);
+
+        Assert.Equal(isUnknown ? Outcome.Unknown : Outcome.NotApplied, failure.Outcome);
+        Assert.Equal(isUnknown, failure.Code == FailureCode.UnknownOutcome);
+        Assert.False(isUnknown && failure.IsRetryable);
+        Assert.EndsWith("{not JSON", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_search_of_a_running_nodes_log_covers_more_than_one_page()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-cli-");
+        var options = new ServerOptions
+        {
+            DataDirectory = directory.FullName,
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = true,
+            ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+        };
+        try
+        {
+            await using GraftServer server = await GraftServer.StartAsync(options, token);
+            Task WriteAsync(string sql) =>
+                server
+                    .Node.Group()
+                    .WriteAsync(SqlWire.Encode(new SqlRequest([new SqlStatement(sql)])), default, token)
+                    .AsTask();
+            await WriteAsync("CREATE TABLE needle_first(a)");
+            await Task.WhenAll(Enumerable.Range(0, 1010).Select(_ => WriteAsync("SELECT 1")));
+            await WriteAsync("CREATE TABLE needle_last(a)");
+            var output = new StringBuilder();
+            await using var writer = new StringWriter(output);
+
+            int code = await GraftProgram.RunAsync(
+                ["log", "inspect", "--grep", "needle", "--json", "-c", server.Address.ToString()],
+                new TestTerminal().Terminal with
+                {
+                    Out = writer,
+                }
+            );
+
+            Assert.Equal(0, code);
+            Assert.Matches("(?s)needle_first.*needle_last", output.ToString());
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+}
