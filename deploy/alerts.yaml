@@ -9,12 +9,18 @@ groups:
         labels: { severity: page }
         annotations: { summary: "{{ $labels.graft_group }} has no leader, so writes are rejected" }
 
-      # If authentication is enabled, a running node that can't verify credentials responds to the scrape with 503.
       - alert: GraftNodeDown
         expr: up{job="graft"} == 0
         for: 1m
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.instance }} is down, has halted or is still catching up: run graft doctor" }
+        annotations: { summary: "{{ $labels.instance }} is down" }
+
+      # Only with authentication. A witness never serves users, and a halted node raises GraftApplyStopped.
+      - alert: GraftNodeUnavailable
+        expr: graft_accounts_unavailable{graft_state!~"witness|halted"} == 1
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} is running but serves no users: {{ $labels.graft_state }}" }
 
       # Applies only to groups with witnesses.
       - alert: GraftSingleCopy
@@ -31,7 +37,7 @@ groups:
         annotations: { summary: "{{ $labels.instance }} isn't connected to {{ $labels.graft_peer }}" }
 
       - alert: GraftApplyStopped
-        expr: graft_log_commit - graft_log_applied > 1000
+        expr: graft_log_commit - graft_log_applied > 1000 or graft_group_halted == 1
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is applying committed entries too slowly, or has stopped applying them" }

@@ -24,7 +24,7 @@ public sealed partial class AlertTests
                 .Matches(Rules)
                 .SelectMany(static rule => Series().Matches(rule.Value))
                 .Select(static match => match.Value)
-                .Except(["graft_group", "graft_peer"]),
+                .Except(["graft_group", "graft_peer", "graft_state"]),
         ];
 
         Assert.True(used.Length >= 7, $"Only {used.Length} are looked at.");
@@ -62,7 +62,7 @@ public sealed partial class AlertTests
         File.ReadAllText(Path.Combine(Repository.Root, "docs", folder, name));
 
     [GeneratedRegex(
-        @"^\| `(?<name>graft\.[\w.]+)` \|",
+        @"^\| `?(?<name>graft\.[\w.]+)`? \|",
         RegexOptions.ExplicitCapture | RegexOptions.Multiline,
         matchTimeoutMilliseconds: 10_000
     )]

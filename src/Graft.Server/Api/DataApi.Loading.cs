@@ -153,7 +153,38 @@ internal sealed partial class DataApi
             {
                 Answer = WithRowsAffected(written.Answer),
             };
-        return RespondToWriteAsync(exchange, reported, statements, isAllOrNothing: true);
+        return RespondToWriteAsync(
+            exchange,
+            reported with
+            {
+                Answer = WithRestoreHint(reported.Answer),
+            },
+            statements,
+            isAllOrNothing: true
+        );
+    }
+
+    // A load of SQL is an ordinary write, which must not leave orphaned rows. A database file may contain them.
+    private static SqlAnswer WithRestoreHint(SqlAnswer answer)
+    {
+        return answer.FirstFailure?.Code != ResultCode.ConstraintForeignKey
+            ? answer
+            : answer with
+            {
+                Results =
+                [
+                    .. answer.Results.Select(static each => each is SqlFailure failure ? Hinted(failure) : each),
+                ],
+                Refusal = answer.Refusal is { } refusal ? Hinted(refusal) : null,
+            };
+
+        static SqlFailure Hinted(SqlFailure failure) =>
+            failure with
+            {
+                Message =
+                    $"{failure.Message.TrimEnd('.')}. To keep orphaned rows, replace the whole database with the dump: "
+                    + "graft restore FILE",
+            };
     }
 
     // A dump ends in COMMIT, which changes no rows. As in rqlite's HTTP API, the result of that COMMIT reports the row

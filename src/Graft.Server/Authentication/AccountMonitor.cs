@@ -17,6 +17,10 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
+    // The read waits for a fixed index. A retry would ask for a later one, which a lagging node might never reach
+    // within the default timeout.
+    private static readonly TimeSpan ConfirmTimeout = TimeSpan.FromDays(1);
+
     private volatile GraftGroup? _group;
     private volatile int _confirmedVersion = -1;
     private long _leaderSeenAt;
@@ -106,7 +110,7 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
     {
         try
         {
-            await group.WaitAsync(ReadConsistency.Linearizable, cancellation: CancellationToken.None);
+            await group.WaitAsync(ReadConsistency.Linearizable, ConfirmTimeout, CancellationToken.None);
             machine.EndRebuild();
             _confirmedVersion = version;
         }

@@ -158,7 +158,7 @@ internal sealed class CookieAuthentication(
             SessionTicket.Read(text, out byte[] signature) is not { } ticket
             || ticket.IsLink != isLink
             || ticket.Expires <= time.GetUtcNow()
-            || revoked.Has(ticket.Number)
+            || revoked.Has(ticket.Number, isLink ? null : ticket.Expires)
             || authenticator.Find(ticket.Kind, ticket.Name) is not { } verifier
             || authenticator.CallerOf(new Login(ticket.Kind, ticket.Name, 0), verifier) is not { } caller
         )

@@ -45,6 +45,9 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
     /// <summary>Whether authentication is required.</summary>
     internal bool IsOn => authenticator.Unauthenticated is null;
 
+    /// <summary>The reason why this node can't verify users and tokens, or null if it can.</summary>
+    internal AccountState? Unavailable => authenticator.Unavailable;
+
     /// <summary>Returns whether clients are refused only until this node has caught up, after a brief wait.</summary>
     internal async ValueTask<bool> IsCatchingUpAsync(CancellationToken cancellationToken)
     {

@@ -8,42 +8,59 @@ namespace Graft.Server;
 /// </summary>
 /// <remarks>
 /// The node that handles a logout notifies the other nodes, and each node stores the revocation in a file in its data
-/// directory. A node that is down at the time misses the revocation permanently.
+/// directory. A node that is down at the time misses the revocation permanently. When the list is full, its oldest
+/// entry is replaced by a cutoff that revokes every session which expires no later than that entry.
 /// </remarks>
 internal sealed class RevokedSessions
 {
     private const int EntriesMax = 100_000;
     private const int MessageBytes = 16;
+    private const string CutoffKey = "cutoff";
 
     private readonly string? _path;
     private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, DateTimeOffset> _revoked = [];
+    private readonly int _capacity;
+    private DateTimeOffset? _cutoff;
 
     /// <param name="directory">The data directory, or null to keep revocations in memory only.</param>
     /// <param name="time">The clock.</param>
-    internal RevokedSessions(string? directory, TimeProvider time)
+    /// <param name="capacity">The maximum number of individual revocations.</param>
+    internal RevokedSessions(string? directory, TimeProvider time, int capacity = EntriesMax)
     {
+        _capacity = capacity;
         (_path, _time) = (directory is null ? null : Path.Combine(directory, "ended-logins"), time);
         foreach (string line in _path is not null && File.Exists(_path) ? File.ReadAllLines(_path) : [])
         {
             string[] parts = line.Split(' ');
             if (
-                parts.Length == 2
-                && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
-                && long.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out long expires)
+                parts.Length != 2
+                || !long.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out long seconds)
             )
             {
-                _revoked[number] = DateTimeOffset.FromUnixTimeSeconds(Math.Min(expires, uint.MaxValue));
+                continue;
+            }
+
+            var expires = DateTimeOffset.FromUnixTimeSeconds(Math.Min(seconds, uint.MaxValue));
+            if (parts[0] == CutoffKey)
+            {
+                _cutoff = expires;
+            }
+            else if (ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
+            {
+                _revoked[number] = expires;
             }
         }
     }
 
-    internal bool Has(ulong number)
+    /// <param name="number">The ticket's number.</param>
+    /// <param name="sessionExpiry">The session's expiry, or null for a ticket that no logout can revoke.</param>
+    internal bool Has(ulong number, DateTimeOffset? sessionExpiry = null)
     {
         lock (_gate)
         {
-            return _revoked.ContainsKey(number);
+            return _revoked.ContainsKey(number) || sessionExpiry <= _cutoff;
         }
     }
 
@@ -78,12 +95,23 @@ internal sealed class RevokedSessions
                 _revoked.Remove(expired);
             }
 
-            if (expires > now && _revoked.Count < EntriesMax && _revoked.TryAdd(number, expires))
+            if (expires > now && !Has(number, expires))
             {
+                _revoked.Add(number, expires);
+                if (_revoked.Count > _capacity)
+                {
+                    (ulong oldest, DateTimeOffset cutoff) = _revoked.MinBy(static entry => entry.Value);
+                    _revoked.Remove(oldest);
+                    _cutoff = cutoff;
+                }
+
                 Write();
             }
         }
     }
+
+    private static string Line(string key, DateTimeOffset expires) =>
+        string.Create(CultureInfo.InvariantCulture, $"{key} {expires.ToUnixTimeSeconds()}");
 
     private void Write()
     {
@@ -96,9 +124,9 @@ internal sealed class RevokedSessions
         {
             File.WriteAllLines(
                 _path,
-                _revoked.Select(static entry =>
-                    string.Create(CultureInfo.InvariantCulture, $"{entry.Key} {entry.Value.ToUnixTimeSeconds()}")
-                )
+                _revoked
+                    .Select(static entry => Line(entry.Key.ToString(CultureInfo.InvariantCulture), entry.Value))
+                    .Concat(_cutoff is { } cutoff ? [Line(CutoffKey, cutoff)] : [])
             );
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

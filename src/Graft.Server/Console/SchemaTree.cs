@@ -17,6 +17,7 @@ internal sealed class SchemaTree
         "view columns",
         "foreign keys",
         "indexes",
+        "virtual table columns",
     ];
 
     private readonly Dictionary<string, SchemaTable> _tables = new(StringComparer.OrdinalIgnoreCase);
@@ -63,6 +64,7 @@ internal sealed class SchemaTree
 
         Add(found[2], static (table, rows) => table.Columns = rows);
         Add(found[3], static (table, rows) => table.Columns = rows);
+        Add(found[6], static (table, rows) => table.Columns = rows);
         Add(found[4], static (table, rows) => table.Keys = rows);
         Add(found[5], static (table, rows) => table.Indexes = rows);
         using var hashed = new HashedBytes();
@@ -71,32 +73,35 @@ internal sealed class SchemaTree
     }
 
     /// <summary>
-    /// The schema queries. Views are queried separately, because one broken view fails the whole statement.
+    /// The schema queries. Views and virtual tables are queried separately, because one that can't be opened fails the
+    /// whole statement. The qualifier <c>temp.</c> keeps a user's table from hiding a pragma function.
     /// </summary>
     internal static IReadOnlyList<SqlStatement> Queries { get; } =
     [
         new(
             """
-            SELECT name, type, wr, strict FROM pragma_table_list
-            WHERE schema = 'main' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name
+            SELECT name, type, wr, strict FROM temp.pragma_table_list
+            WHERE schema = 'main' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND substr(name, 1, 7) <> '_graft_'
+            ORDER BY name
             """
         ),
         new("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY name"),
-        new(Columns("table")),
-        new(Columns("view")),
+        new(Columns("m.type = 'table' AND m.rootpage > 0")),
+        new(Columns("m.type = 'view'")),
         new(
             """
             SELECT m.name, f.id, f."table", f."from", f."to", f.on_update, f.on_delete
-            FROM sqlite_schema m, pragma_foreign_key_list(m.name) f WHERE m.type = 'table' ORDER BY 1, 2, f.seq
+            FROM sqlite_schema m, temp.pragma_foreign_key_list(m.name) f WHERE m.type = 'table' ORDER BY 1, 2, f.seq
             """
         ),
         new(
             """
             SELECT m.name, l.name, l."unique", l.origin, l.partial, i.name
-            FROM sqlite_schema m, pragma_index_list(m.name) l, pragma_index_xinfo(l.name) i
+            FROM sqlite_schema m, temp.pragma_index_list(m.name) l, temp.pragma_index_xinfo(l.name) i
             WHERE m.type = 'table' AND i.key ORDER BY 1, 2, i.seqno
             """
         ),
+        new(Columns("m.type = 'table' AND ifnull(m.rootpage, 0) = 0")),
     ];
 
     /// <summary>A hash that changes whenever the schema does.</summary>
@@ -130,10 +135,10 @@ internal sealed class SchemaTree
         json.EndObject();
     }
 
-    private static string Columns(string type) =>
+    private static string Columns(string condition) =>
         $"""
             SELECT m.name, c.name, c.type, c."notnull", c.dflt_value, c.pk, c.hidden
-            FROM sqlite_schema m, pragma_table_xinfo(m.name) c WHERE m.type = '{type}' ORDER BY 1, c.cid
+            FROM sqlite_schema m, temp.pragma_table_xinfo(m.name) c WHERE {condition} ORDER BY 1, c.cid
             """;
 
     private void AddTexts(SchemaRows schema)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using Graft.Consensus;
 
 namespace Graft.Server;
@@ -44,6 +45,24 @@ internal sealed class MetricsPage : IDisposable
     public void Dispose() => _listener.Dispose();
 
     internal Task WriteAsync(RequestContext exchange) => HttpText.WriteAsync(exchange.Http, Render(), ContentType);
+
+    /// <summary>
+    /// Responds to a scrape whose credentials this node can't verify. The page shows that the node is running and why
+    /// it serves no users, which the 503 response of any other route also tells an unauthenticated client.
+    /// </summary>
+    internal Task WriteStateAsync(RequestContext exchange, AccountState state)
+    {
+        string name = JsonNamingPolicy.SnakeCaseLower.ConvertName(state.ToString());
+        return HttpText.WriteAsync(
+            exchange.Http,
+            "# TYPE graft_accounts_unavailable gauge\n"
+                + $"graft_accounts_unavailable{{graft_node=\"{_node}\",graft_state=\"{name}\"}} 1\n"
+                + "# TYPE graft_group_halted gauge\n"
+                + $"graft_group_halted{{graft_node=\"{_node}\",graft_group=\"{GraftNode.DefaultGroup}\"}} "
+                + (state == AccountState.Halted ? "1\n" : "0\n"),
+            ContentType
+        );
+    }
 
     /// <summary>
     /// Returns a histogram's bucket upper bounds and counts, summed over all series. Null if nothing was recorded.

@@ -133,6 +133,7 @@ public sealed partial class GraftServer : IAsyncDisposable
                     Disk = options.Disk,
                     Machine = other,
                     Database = static _ => new NoDatabase(),
+                    Parts = parts,
                 },
                 cancellation
             );

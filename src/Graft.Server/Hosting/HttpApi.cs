@@ -139,8 +139,17 @@ internal sealed class HttpApi : IAsyncDisposable
         Route? found = Array.Find(_routes, route => route.Matches(path))
             ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
         RequiredPermission needs = found?.NeedsOf(context.Request.Method) ?? RequiredPermission.Login;
-        if (!await AdmitAsync(exchange, needs, isStatusCall: path == RpcApi.StatusPath))
+        try
         {
+            if (!await AdmitAsync(exchange, needs, isStatusCall: path == RpcApi.StatusPath))
+            {
+                return;
+            }
+        }
+        catch (OverloadedException) when (path == "/metrics" && IsGet(context) && _logins.Unavailable is { } state)
+        {
+            // Prometheus would report a 503 as a node that is down.
+            await _services.Metrics.WriteStateAsync(exchange, state);
             return;
         }
 

@@ -39,7 +39,13 @@ public sealed class StaleAccountTests : IAsyncLifetime
 
         foreach (Route route in _cluster.First.Server.Routes.Concat(_cluster.First.Server.Calls))
         {
-            if (route.Needs != RequiredPermission.Nothing || route.Path.EndsWith("/pipeline", StringComparison.Ordinal))
+            if (
+                route.Path != "/metrics"
+                && (
+                    route.Needs != RequiredPermission.Nothing
+                    || route.Path.EndsWith("/pipeline", StringComparison.Ordinal)
+                )
+            )
             {
                 var method = new HttpMethod(route.Methods.Split(',')[0]);
                 string answer = await client.AskAsync(method, route.Path, headers: login);
@@ -50,6 +56,48 @@ public sealed class StaleAccountTests : IAsyncLifetime
 
         Assert.Equal("200 ok", await client.GetAsync("/livez"));
         Assert.StartsWith("503 [+]node ok", await client.GetAsync("/readyz"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_halted_node_reports_its_state_and_no_other_metrics_to_a_scrape()
+    {
+        await _cluster.SetAsync("prometheus");
+        (string, string) login = SecuredServer.Bearer(await _cluster.AddTokenAsync("prometheus"));
+        HttpCaller client = _cluster.First.Client;
+        string node = $"graft_node=\"{_cluster.First.Server.Node.Id}\"";
+        string running = await client.AskAsync(HttpMethod.Get, "/metrics", headers: login);
+
+        await HaltAsync(_cluster.First);
+
+        string halted = await client.AskAsync(HttpMethod.Get, "/metrics", headers: login);
+        Assert.StartsWith("200", halted, StringComparison.Ordinal);
+        Assert.Contains($"\ngraft_group_halted{{{node},graft_group=\"g1\"}} 0\n", running, StringComparison.Ordinal);
+        Assert.Equal(
+            [
+                $"graft_accounts_unavailable{{{node},graft_state=\"halted\"}} 1",
+                $"graft_group_halted{{{node},graft_group=\"g1\"}} 1",
+            ],
+            halted["200 ".Length..].Split('\n').Where(static line => line is [not '#', ..])
+        );
+    }
+
+    [Fact]
+    public async Task A_restarted_node_confirms_its_accounts_although_every_ordinary_read_times_out()
+    {
+        string token = await JoinAndStopAsync();
+
+        await using SqliteServer node = await SqliteServer.StartAsync(join: null, _directory, options =>
+        {
+            (options.SecretFile, options.Found, options.DefaultTimeout) = (_cluster.SecretFile, false, new TimeSpan(1));
+            options.ConfigureNode += static node => node.ElectionTimeout = TimeSpan.FromSeconds(30);
+        });
+        await node.Server.Node.Group().WaitAsync(ReadConsistency.Linearizable, Timeout, Token);
+
+        Assert.StartsWith(
+            "200",
+            await node.Client.AskAsync(HttpMethod.Get, "/api/v1/load", headers: SecuredServer.Bearer(token)),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
