@@ -45,7 +45,7 @@ internal sealed class ReadAuthorizer
     /// </summary>
     internal void BeginRun() => (IsTrusted, _isRunning, Refusal) = (false, true, null);
 
-    internal Verdict Authorize(
+    internal AuthorizerResult Authorize(
         AuthorizerAction action,
         ReadOnlySpan<byte> first,
         ReadOnlySpan<byte> second,
@@ -54,12 +54,12 @@ internal sealed class ReadAuthorizer
     {
         if (IsTrusted)
         {
-            return Verdict.Allow;
+            return AuthorizerResult.Allow;
         }
 
         if (action == AuthorizerAction.Pragma && Pragmas.RequestsWal(first, second))
         {
-            return Verdict.Allow;
+            return AuthorizerResult.Allow;
         }
 
         // SQLite compiles an ignored pragma to nothing. How tables are renamed is irrelevant to a query.
@@ -70,7 +70,7 @@ internal sealed class ReadAuthorizer
             )
         )
         {
-            return Verdict.Ignore;
+            return AuthorizerResult.Ignore;
         }
 
         if (Rights?.Authorize(action, first, second, within, _isRunning) is { } permissionError)
@@ -89,7 +89,7 @@ internal sealed class ReadAuthorizer
                     Traits |= StatementTraits.TellsOfOwn;
 
                     // We cannot filter the rows of a table-valued pragma, so have SQLite ignore the pragma.
-                    return _isRunning ? Verdict.Ignore : Verdict.Allow;
+                    return _isRunning ? AuthorizerResult.Ignore : AuthorizerResult.Allow;
                 }
 
                 SawCheck |= OwnNames.Is(first, "integrity_check"u8) || OwnNames.Is(first, "quick_check"u8);
@@ -102,11 +102,11 @@ internal sealed class ReadAuthorizer
                 // cluster's foreign key enforcement.
                 if (Pragmas.TurnsOnForeignKeys(first, second))
                 {
-                    return Verdict.Ignore;
+                    return AuthorizerResult.Ignore;
                 }
 
                 return Pragmas.IsForReads(first, !second.IsEmpty)
-                    ? Verdict.Allow
+                    ? AuthorizerResult.Allow
                     : Refuse(
                         Pragmas.IsForWrites(first, !second.IsEmpty)
                             ? QueryErrors.ReadOnly
@@ -118,7 +118,9 @@ internal sealed class ReadAuthorizer
                         + "remove BEGIN, COMMIT, ROLLBACK and SAVEPOINT"
                 );
             case AuthorizerAction.Function:
-                return Modules.WhyNotCall(second, SqlErrors.Standard) is { } reason ? Refuse(reason) : Verdict.Allow;
+                return Modules.WhyNotCall(second, SqlErrors.Standard) is { } reason
+                    ? Refuse(reason)
+                    : AuthorizerResult.Allow;
             case AuthorizerAction.Read
             or AuthorizerAction.Insert
             or AuthorizerAction.Update
@@ -133,13 +135,13 @@ internal sealed class ReadAuthorizer
             or AuthorizerAction.CreateTempView:
                 return Refuse(SqlErrors.Standard.TemporaryObject);
             default:
-                return Verdict.Allow;
+                return AuthorizerResult.Allow;
         }
     }
 
-    private Verdict Refuse(string reason)
+    private AuthorizerResult Refuse(string reason)
     {
         Refusal ??= reason;
-        return Verdict.Deny;
+        return AuthorizerResult.Deny;
     }
 }

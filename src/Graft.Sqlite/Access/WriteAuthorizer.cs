@@ -172,7 +172,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     /// </summary>
     internal bool MayBeShadow(string table) => !rules.MatchesShadowTablesByModule || _shadowTables.Contains(table);
 
-    internal Verdict Authorize(
+    internal AuthorizerResult Authorize(
         AuthorizerAction action,
         ReadOnlySpan<byte> first,
         ReadOnlySpan<byte> second,
@@ -184,7 +184,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         {
             bool isInsert = action == AuthorizerAction.Insert && _virtualTables.Count > 0;
             OwnInserts += isInsert && _virtualTables.Contains(NameText.Of(first)) ? 1 : 0;
-            return Verdict.Allow;
+            return AuthorizerResult.Allow;
         }
 
         if (action == AuthorizerAction.Pragma && rules.SwitchesForeignKeys && OwnNames.Is(first, "foreign_keys"u8))
@@ -195,7 +195,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         if (action == AuthorizerAction.Pragma && IsCheckOfAltered(first))
         {
             HasCheckedRows = true;
-            return Verdict.Allow;
+            return AuthorizerResult.Allow;
         }
 
         if (action == AuthorizerAction.Pragma && AuthorizeSetting(first, second) is { } verdict)
@@ -219,11 +219,11 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 return AuthorizeSchemaChange(AuthorizerAction.AlterTable, "main"u8, _altered, default);
             case AuthorizerAction.Function when OwnNames.Is(second, "graft_id"u8):
                 Traits |= StatementTraits.AsksForIds;
-                return IsInteractive ? Verdict.Allow : Refuse(Errors.ReservedFunction);
+                return IsInteractive ? AuthorizerResult.Allow : Refuse(Errors.ReservedFunction);
             case AuthorizerAction.Function when rules.KeepsLocalesInIndexes && OwnNames.Is(second, "fts5_locale"u8):
                 Traits |= StatementTraits.MarksLocale;
                 return Traits.HasFlag(StatementTraits.InsertsFullText) && within.IsEmpty
-                    ? Verdict.Allow
+                    ? AuthorizerResult.Allow
                     : Refuse(Errors.LocaleNotAllowed);
             case AuthorizerAction.Function:
                 return
@@ -237,29 +237,29 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                     )
                         is { } reason
                     ? Refuse(reason)
-                    : Verdict.Allow;
+                    : AuthorizerResult.Allow;
             case AuthorizerAction.Transaction:
                 Traits |=
                     OwnNames.Is(first, "BEGIN"u8) ? StatementTraits.Begins
                     : OwnNames.Is(first, "ROLLBACK"u8) ? StatementTraits.RollsBack
                     : StatementTraits.Commits;
-                return Verdict.Allow;
+                return AuthorizerResult.Allow;
             case AuthorizerAction.Savepoint:
                 return AuthorizeSavepoint(first, second);
             case AuthorizerAction.Pragma:
                 return AuthorizePragma(first, second, database);
             case AuthorizerAction.Attach:
-                return IsVacuuming && first.IsEmpty ? Verdict.Allow : Refuse(Errors.AttachNotAllowed);
+                return IsVacuuming && first.IsEmpty ? AuthorizerResult.Allow : Refuse(Errors.AttachNotAllowed);
             case AuthorizerAction.Detach:
-                return IsVacuuming ? Verdict.Allow : Refuse(Errors.AttachNotAllowed);
+                return IsVacuuming ? AuthorizerResult.Allow : Refuse(Errors.AttachNotAllowed);
             case AuthorizerAction.Analyze:
                 Traits |= StatementTraits.WritesStatistics | StatementTraits.Analyzes | StatementTraits.ReadsAllRows;
-                return OwnNames.IsOurs(first) ? Verdict.Ignore : Verdict.Allow;
+                return OwnNames.IsOurs(first) ? AuthorizerResult.Ignore : AuthorizerResult.Allow;
             case AuthorizerAction.Reindex:
                 Traits |= StatementTraits.ReadsAllRows;
-                return OwnNames.IsOurIndex(first) ? Verdict.Ignore : Verdict.Allow;
+                return OwnNames.IsOurIndex(first) ? AuthorizerResult.Ignore : AuthorizerResult.Allow;
             case AuthorizerAction.Select or AuthorizerAction.Recursive:
-                return Verdict.Allow;
+                return AuthorizerResult.Allow;
             default:
                 return AuthorizeSchemaChange(action, first, second, database);
         }
@@ -272,7 +272,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         || OwnNames.Is(table, "bytecode"u8)
         || OwnNames.Is(table, "tables_used"u8);
 
-    private Verdict AuthorizeRead(ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
+    private AuthorizerResult AuthorizeRead(ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
     {
         if (
             OwnNames.IsOurs(table)
@@ -291,11 +291,15 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         // A table's root page depends on how our internal rows are interleaved with the user's.
         return OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming
-            ? Verdict.Ignore
-            : Verdict.Allow;
+            ? AuthorizerResult.Ignore
+            : AuthorizerResult.Allow;
     }
 
-    private Verdict AuthorizePragma(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument, ReadOnlySpan<byte> database)
+    private AuthorizerResult AuthorizePragma(
+        ReadOnlySpan<byte> name,
+        ReadOnlySpan<byte> argument,
+        ReadOnlySpan<byte> database
+    )
     {
         Traits |= StatementTraits.Pragma;
         if (rules.HidesOwnTables)
@@ -306,7 +310,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 Traits |= StatementTraits.TellsOfOwn;
 
                 // We cannot filter the rows of a table-valued pragma, so have SQLite ignore the pragma.
-                return _isRunning ? Verdict.Ignore : Verdict.Allow;
+                return _isRunning ? AuthorizerResult.Ignore : AuthorizerResult.Allow;
             }
         }
 
@@ -316,18 +320,18 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
             // SQLite counts violations before and after this pragma separately, and then cannot determine whether any
             // remain.
-            return _hasOpenForeignKeys ? Refuse(Errors.DeferPragmaTooLate) : Verdict.Allow;
+            return _hasOpenForeignKeys ? Refuse(Errors.DeferPragmaTooLate) : AuthorizerResult.Allow;
         }
 
         // Full-text indexes query data_version internally. A client's table-valued pragma names no database, and a
         // client's plain pragma is rejected later, based on the name of its result column.
         if (OwnNames.Is(name, "data_version"u8) && OwnNames.Is(database, "main"u8))
         {
-            return Verdict.Allow;
+            return AuthorizerResult.Allow;
         }
 
         return Pragmas.IsForWrites(name, !argument.IsEmpty)
-            ? Verdict.Allow
+            ? AuthorizerResult.Allow
             : Refuse(Errors.PragmaNotAllowed(Encoding.UTF8.GetString(name)));
     }
 
@@ -341,12 +345,12 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         && OwnNames.Is(pragma, "quick_check"u8);
 
     // Violations that the request causes while foreign keys are off are detected at the end of the request.
-    private Verdict AuthorizeForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
+    private AuthorizerResult AuthorizeForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
         Traits |= StatementTraits.Pragma;
         if (argument.IsEmpty)
         {
-            return Verdict.Allow;
+            return AuthorizerResult.Allow;
         }
 
         bool isOff = Pragmas.TurnsOffForeignKeys(name, argument);
@@ -365,10 +369,10 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         // SQLite counts violations only while foreign keys are enforced, so after a switch the count no longer shows
         // whether any remain.
-        return _hasOpenForeignKeys && !IsInteractive ? Refuse(Errors.ForeignKeysPragmaTooLate) : Verdict.Allow;
+        return _hasOpenForeignKeys && !IsInteractive ? Refuse(Errors.ForeignKeysPragmaTooLate) : AuthorizerResult.Allow;
     }
 
-    private Verdict AuthorizeSavepoint(ReadOnlySpan<byte> operation, ReadOnlySpan<byte> name)
+    private AuthorizerResult AuthorizeSavepoint(ReadOnlySpan<byte> operation, ReadOnlySpan<byte> name)
     {
         if (!IsInteractive)
         {
@@ -376,19 +380,19 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         }
 
         Traits |= OwnNames.Is(operation, "ROLLBACK"u8) ? StatementTraits.RollsBackTo : StatementTraits.Savepoint;
-        return OwnNames.BeginsWith(name, "graft_"u8) ? Refuse(Errors.ReservedSavepoint) : Verdict.Allow;
+        return OwnNames.BeginsWith(name, "graft_"u8) ? Refuse(Errors.ReservedSavepoint) : AuthorizerResult.Allow;
     }
 
     // SQLite compiles an ignored pragma to nothing, so such a pragma returns no rows. Returns null if the pragma is not
     // one of these settings.
-    private Verdict? AuthorizeSetting(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
+    private AuthorizerResult? AuthorizeSetting(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
         if (rules.SwitchesRecursiveTriggers && !argument.IsEmpty && OwnNames.Is(name, "recursive_triggers"u8))
         {
             Traits |=
                 StatementTraits.Pragma
                 | (Pragmas.IsOn(argument) ? StatementTraits.TriggersRecurse : StatementTraits.TriggersRunOnce);
-            return Verdict.Ignore;
+            return AuthorizerResult.Ignore;
         }
 
         if (
@@ -399,8 +403,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             Traits |= StatementTraits.Pragma;
             return
                 Pragmas.ChangesNothing(name, argument) && !(rules.TellsJournal && Pragmas.RequestsWal(name, argument))
-                ? Verdict.Ignore
-                : Verdict.Allow;
+                ? AuthorizerResult.Ignore
+                : AuthorizerResult.Allow;
         }
 
         StatementTraits switched =
@@ -413,10 +417,14 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                     : StatementTraits.FollowsReferences
             : StatementTraits.None;
         Traits |= switched == StatementTraits.None ? StatementTraits.None : StatementTraits.Pragma | switched;
-        return switched == StatementTraits.None ? null : Verdict.Ignore;
+        return switched == StatementTraits.None ? null : AuthorizerResult.Ignore;
     }
 
-    private Verdict AuthorizeChange(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> within)
+    private AuthorizerResult AuthorizeChange(
+        AuthorizerAction action,
+        ReadOnlySpan<byte> table,
+        ReadOnlySpan<byte> within
+    )
     {
         if (OwnNames.IsOurs(table))
         {
@@ -445,7 +453,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         if (!_isRunning && !IsAffordable(table))
         {
-            return Verdict.Deny;
+            return AuthorizerResult.Deny;
         }
 
         if (!_isRunning && rules.BoundsTriggerMemory)
@@ -474,10 +482,10 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         Traits |=
             StatementTraits.ChangesRows
             | (OwnNames.IsStatistics(table) ? StatementTraits.WritesStatistics : StatementTraits.None);
-        return Verdict.Allow;
+        return AuthorizerResult.Allow;
     }
 
-    private Verdict AuthorizeSchemaChange(
+    private AuthorizerResult AuthorizeSchemaChange(
         AuthorizerAction action,
         ReadOnlySpan<byte> first,
         ReadOnlySpan<byte> second,
@@ -501,7 +509,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
                     : OwnNames.Is(first, "temp"u8) ? Refuse(Errors.TemporaryObject)
                     : OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
-                    : Verdict.Allow;
+                    : AuthorizerResult.Allow;
             case AuthorizerAction.CreateTable when _isRunning && !_runningTraits.HasFlag(StatementTraits.ChangesSchema):
                 ImplicitlyCreated = NameText.Of(first);
                 break;
@@ -521,7 +529,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         return OwnNames.Is(database, "temp"u8) ? Refuse(Errors.TemporaryObject)
             : OwnNames.IsOurs(first) || OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
-            : Verdict.Allow;
+            : AuthorizerResult.Allow;
     }
 
     // SQLite calls the authorizer before compiling a table's triggers, and compiles them once per statement.
@@ -560,9 +568,9 @@ internal sealed class WriteAuthorizer(SqlRules rules)
         }
     }
 
-    private Verdict Refuse(string reason)
+    private AuthorizerResult Refuse(string reason)
     {
         Refusal ??= reason;
-        return Verdict.Deny;
+        return AuthorizerResult.Deny;
     }
 }

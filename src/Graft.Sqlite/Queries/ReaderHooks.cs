@@ -151,7 +151,7 @@ internal sealed unsafe class ReaderHooks : IDisposable
         }
         catch (Exception exception)
         {
-            return CallbackGuard.Fail(exception, (int)Verdict.Deny);
+            return CallbackGuard.Fail(exception, (int)AuthorizerResult.Deny);
         }
     }
 

@@ -328,7 +328,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         }
         catch (Exception exception)
         {
-            return CallbackGuard.Fail(exception, (int)Verdict.Deny);
+            return CallbackGuard.Fail(exception, (int)AuthorizerResult.Deny);
         }
     }
 

@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>The return codes of an authorizer callback. The values are SQLite's.</summary>
-internal enum Verdict
+internal enum AuthorizerResult
 {
     /// <summary>The action is allowed.</summary>
     Allow = 0,
