@@ -20,6 +20,7 @@ public sealed partial class MessageTextTests
         ["src/Graft.Sqlite/Applying/EntryExecutor.Ending.cs"] = "SQLite reports a misplaced VACUUM as SQLITE_ERROR",
         ["src/Graft.Sqlite/Applying/EntryExecutor.Opened.cs"] = "redacts the names in constraint errors of SQLite",
         ["src/Graft.Sqlite/Failures/SqlErrors.cs"] = "SQLite reports some authorizer denials as SQLITE_ERROR",
+        ["src/Graft.Sqlite/Failures/SqliteMessages.cs"] = "removes a random name from an error of SQLite",
         ["src/Graft.Sqlite/Integrity/CorruptionCheck.cs"] =
             "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
         ["src/Graft.Sqlite/Transactions/ConflictTable.cs"] = "only the replicated result names the table",

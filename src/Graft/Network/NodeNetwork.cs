@@ -52,7 +52,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         );
         _startupGate = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
         _conflicts = new AddressConflicts(runtime.Clock.Time);
-        runtime.EpochRisen = OnEpochRisen;
+        runtime.Callbacks.EpochAdvanced = OnEpochRisen;
     }
 
     /// <summary>Receives network events that may interest an operator.</summary>

@@ -173,7 +173,7 @@ public sealed partial class GraftNode
                 PingInterval = options.ElectionTimeout * QuiescedPeerMonitor.Beat,
                 SilenceMax = options.ElectionTimeout * 1.5 > SilenceMin ? options.ElectionTimeout * 1.5 : SilenceMin,
             };
-            runtime.Alarmed = options.OnAlarm;
+            runtime.Callbacks.Alarmed = options.OnAlarm;
             if (options.Logger is { } logger)
             {
                 runtime.WriteTo(logger);

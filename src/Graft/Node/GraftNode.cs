@@ -90,7 +90,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _leaving = new Leaving(runtime, _leaderRequests);
         runtime.Meters.CertificateTime = () =>
             CertificateExpires - DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
-        runtime.Over = OnOver;
+        runtime.Callbacks.Failed = OnOver;
     }
 
     internal NodeRuntime Runtime => _runtime;
@@ -433,7 +433,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         };
 
         _joiner.Bootstrap();
-        _runtime.Removed = OnRemoved;
+        _runtime.Callbacks.Removed = OnRemoved;
         _runtime.Start(
             _network,
             group =>

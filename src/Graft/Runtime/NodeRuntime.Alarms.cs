@@ -29,7 +29,7 @@ internal sealed partial class NodeRuntime
     private void Alarm(GroupAlarm alarm, Exception? exception = null)
     {
         Events?.Alarmed(alarm.Kind, alarm.Message, exception);
-        if (Alarmed is { } alarmed)
+        if (Callbacks.Alarmed is { } alarmed)
         {
             Scheduler.Post(new AlarmWorkItem(alarmed, alarm, Events));
         }

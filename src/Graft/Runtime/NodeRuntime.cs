@@ -112,17 +112,7 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <summary>Messages for operators about this start.</summary>
     internal ImmutableArray<string> Notes => [.. _notes];
 
-    /// <summary>Called in a separate turn for conditions that need an operator's action.</summary>
-    internal Action<GroupAlarm>? Alarmed { get; set; }
-
-    /// <summary>Called when this node is removed from a group.</summary>
-    internal Action<Removal>? Removed { get; set; }
-
-    /// <summary>Called when a group moves to a later epoch.</summary>
-    internal Action? EpochRisen { get; set; }
-
-    /// <summary>Called when the node has failed permanently and must stop communicating.</summary>
-    internal Action? Over { get; set; }
+    internal RuntimeCallbacks Callbacks { get; } = new();
 
     /// <summary>
     /// Completes with the exception if the node fails permanently, or with null when the node is stopped.
@@ -301,8 +291,8 @@ internal sealed partial class NodeRuntime : INodeFailure
             NeedsAbove = _seams.NeedsAbove,
             Forward = forward,
             AddressLearned = addressLearned,
-            Removed = removal => Removed?.Invoke(removal),
-            EpochRisen = () => EpochRisen?.Invoke(),
+            Removed = removal => Callbacks.Removed?.Invoke(removal),
+            EpochRisen = () => Callbacks.EpochAdvanced?.Invoke(),
             GroupCreated = OnGroupCreated,
         };
 
@@ -392,7 +382,7 @@ internal sealed partial class NodeRuntime : INodeFailure
             group.Abandon(reason);
         }
 
-        Over?.Invoke();
+        Callbacks.Failed?.Invoke();
     }
 
     private async Task EndSoonAsync(string reason)

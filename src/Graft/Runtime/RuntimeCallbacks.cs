@@ -1,0 +1,17 @@
+namespace Graft;
+
+/// <summary>The callbacks through which a <see cref="NodeRuntime"/> notifies the layers above it.</summary>
+internal sealed class RuntimeCallbacks
+{
+    /// <summary>Called in a separate turn for conditions that need an operator's action.</summary>
+    internal Action<GroupAlarm>? Alarmed { get; set; }
+
+    /// <summary>Called when this node is removed from a group.</summary>
+    internal Action<Removal>? Removed { get; set; }
+
+    /// <summary>Called when a group moves to a later epoch.</summary>
+    internal Action? EpochAdvanced { get; set; }
+
+    /// <summary>Called when the node has failed permanently and must stop communicating.</summary>
+    internal Action? Failed { get; set; }
+}
