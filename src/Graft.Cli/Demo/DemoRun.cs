@@ -236,7 +236,7 @@ internal sealed class DemoRun : IAsyncDisposable
         }
 
         // Pressing k kills the leader, so link to a follower's console, and list all addresses in the commands.
-        DemoNode follower = _nodes.Last(node => node.Id != view.Leader.ToString());
+        DemoNode follower = _nodes.LastOrDefault(node => node.Id != view.Leader.ToString()) ?? _nodes[0];
         string all = string.Join(',', _nodes.Select(static node => node.Address.ToString()));
         Print(
             string.Concat(
@@ -248,12 +248,12 @@ internal sealed class DemoRun : IAsyncDisposable
                 + (isLoaded ? $"Loaded sample data: {DemoSample.Loaded}.\n" : "Using the data from the previous run.\n")
                 + $"""
 
-                  See it      http://{follower.Address}/ui/
-                  Ask it      {_run.Terminal.Name} query "{SampleQuery}" -c {all}
-                  Change it   {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
-                  Watch it    {_run.Terminal.Name} status --watch -c {all}
-                  Break it    press k to crash the leader, h to heal, w to start a write load,
-                              s for a SQL shell, q to quit
+                  Console     http://{follower.Address}/ui/
+                  Query       {_run.Terminal.Name} query "{SampleQuery}" -c {all}
+                  Write       {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
+                  Status      {_run.Terminal.Name} status --watch -c {all}
+                  Keys        k to kill the leader, h to restart stopped nodes,
+                              w to start a write load, s for a SQL shell, q to quit
 
 
                 """

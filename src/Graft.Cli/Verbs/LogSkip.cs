@@ -65,8 +65,8 @@ internal static class LogSkip
             else
             {
                 await run.Terminal.Out.WriteAsync(
-                    "all nodes will skip entry {Words.Number(entryIndex.Value)}; "
-                        + "committed at index {Words.Number(at.Value)}\n"
+                    $"all nodes will skip entry {Words.Number(entryIndex.Value)}; "
+                        + $"committed at index {Words.Number(at.Value)}\n"
                 );
             }
 
