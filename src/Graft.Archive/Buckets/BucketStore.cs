@@ -130,9 +130,10 @@ internal sealed class BucketStore : IArchiveStore
             bool hasResponse = false;
             try
             {
+                // A slow download needs no longer timeout, because it resumes.
                 await RequestAsync(
                     name,
-                    count - before,
+                    bytes: 0,
                     async token =>
                     {
                         using GetObjectResponse? response = await GetAsync(name, download.Remaining, token);

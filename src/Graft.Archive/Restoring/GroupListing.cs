@@ -21,9 +21,9 @@ internal sealed record GroupListing(
             return unreadable;
         }
 
-        if (newest?.Skips.FirstOrDefault(skip => !(skip.Index <= newest.Known?.Last)) is { } marker)
+        if (newest?.Skips.FirstOrDefault(skip => !(skip.Index < newest.Known?.Last)) is { } marker)
         {
-            return new(ArchiveError.NotFound, $"{marker} refers to entry {marker.Index.Value}, which is missing.");
+            return new(ArchiveError.NotFound, $"{marker} announces a later entry, which is missing.");
         }
 
         // A snapshot can end with entries other than writes, which are archived only together with the next write.

@@ -48,8 +48,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>The last entry applied to the database.</summary>
     internal EntryId Applied => _replay?.Applied ?? default;
 
-    /// <summary>The log's timestamp at the last applied entry.</summary>
-    internal DateTimeOffset Time => _replay?.Time ?? default;
+    /// <summary>The timestamp of the last applied write.</summary>
+    /// <remarks>The log time would stay in the future after a clock that was ahead has been corrected.</remarks>
+    internal DateTimeOffset Time { get; private set; }
 
     /// <summary>The last entry read from the archive, or null if a snapshot was enough.</summary>
     internal StoredEntry? Read { get; private set; }
@@ -169,7 +170,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     // Describes the applied state as a base snapshot, so that a plan can continue from there.
     private ArchivedBase? Reached() =>
         _replay is { HasStopped: false }
-            ? new(new(source.Cluster, source.Group, _history!.Epoch, Applied, Time, Upload: 0), 0, 0, 0)
+            ? new(new(source.Cluster, source.Group, _history!.Epoch, Applied, _replay.Time, Upload: 0), 0, 0, 0)
             : null;
 
     private async Task VerifyAsync(RestorePlan plan, CancellationToken cancellation)
@@ -187,7 +188,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         await _clock.VerifyAsync(source, _history!, Applied.Index, time.GetUtcNow(), cancellation);
 
         // The time is before the first write. Report that rather than restoring an empty database.
-        if (Time == DateTimeOffset.UnixEpoch)
+        if (_replay!.Time == DateTimeOffset.UnixEpoch)
         {
             throw new RestorePointUnavailableException(Usable(), new(Plan: null, RestoreObstacle.TooOld), _cause);
         }
@@ -244,7 +245,8 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             );
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);
             _replay = await FailIfFullAsync(LogReplay.BeginAsync(_machine, context, snapshot, options));
-            _clock?.Reset(Time);
+            _clock?.Reset(_replay.Time);
+            Time = from?.Name.Time < _replay.Time ? from.Name.Time : _replay.Time;
         }
         catch (Exception exception)
             when (from is not null && exception is SnapshotException or InvalidDataException or ArgumentException)
@@ -331,6 +333,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             foreach (StoredEntry entry in page.TakeWhile(each => each.Id.Index <= Applied.Index))
             {
                 _clock?.Applied(entry);
+                Time = EntryText.TimeOf(entry.Kind, entry.Payload) ?? Time;
             }
 
             Read = page[^1];

@@ -16,6 +16,7 @@ public sealed class ExactRestoreTests : IDisposable
     [InlineData("corrupt table")]
     [InlineData("corrupt entries")]
     [InlineData("listed but gone")]
+    [InlineData("skip marker")]
     [InlineData("incomplete snapshot")]
     public async Task The_latest_point_becomes_an_older_one_only_on_request(string damage)
     {
@@ -37,6 +38,11 @@ public sealed class ExactRestoreTests : IDisposable
                 break;
             case "listed but gone":
                 _archive.Store.Before = (_, name) => _ = name == tail ? throw ArchiveException.NotFound("", name) : "";
+                break;
+            case "skip marker":
+                objects.Remove(tail);
+                var marker = new SkipName(Sample.Cluster, Sample.Group, Sample.Epoch, new(3));
+                await SkipMark.WriteAsync(_archive.Store, marker, ArchiveKeys.None, Sample.Token);
                 break;
             default:
                 objects.Remove(tail);
@@ -137,6 +143,17 @@ public sealed class ExactRestoreTests : IDisposable
         _archive.Seal(1, 5);
 
         Assert.Equal([1, 2], await _archive.RestoreAsync(At(15)));
+    }
+
+    [Fact]
+    public async Task A_restore_reports_the_time_of_its_last_write_after_a_clock_correction()
+    {
+        _archive.Insert(1, TwoDays, 30);
+        _archive.Seal(1, 3);
+
+        await _archive.RestoreAsync(RestorePoint.Newest);
+
+        Assert.Equal(At(30).Time, _archive.RestoredTime);
     }
 
     [Fact]

@@ -25,6 +25,9 @@ internal sealed partial class LedgerArchive : IDisposable
     /// <summary>The keys for new objects and for restores.</summary>
     internal ArchiveKeys Keys { get; set; } = ArchiveKeys.None;
 
+    /// <summary>The time that the last restore reported.</summary>
+    internal DateTimeOffset RestoredTime { get; private set; }
+
     internal GroupSource Source => new(Store, Keys, Sample.Cluster, Sample.Group);
 
     public void Dispose()
@@ -80,6 +83,7 @@ internal sealed partial class LedgerArchive : IDisposable
         string scratch = Path.Join(_directory, $"{++_restores}");
         await using var replay = new GroupReplay(Source, scratch, library: null, Time);
         await (allowsOlder ? replay.GoToOrBeforeAsync(point, Sample.Token) : replay.GoToAsync(point, Sample.Token));
+        RestoredTime = replay.Time;
         string path = Path.Join(scratch, "restored.db");
         await using (FileStream copy = File.Create(path))
         {

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Graft.Archive;
 using Graft.Consensus;
@@ -60,6 +62,35 @@ public sealed class ArchiveSearchApiTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Empty(Directory.GetFileSystemEntries(Path.Join(data, "uploads")));
+    }
+
+    [Fact]
+    public async Task A_search_excludes_others_until_its_client_disconnects()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        string credentials = Path.Join(_directory, "credentials");
+        await File.WriteAllTextAsync(credentials, "aws_access_key_id=a\naws_secret_access_key=b\n", Token);
+        ServerOptions? options = null;
+        await using SqliteServer node = await SqliteServer.StartAsync(configure: each => options = each);
+        options!.Archive = $"s3://acme?region=x&endpoint=http://{silent.LocalEndpoint}&credentials={credentials}";
+        using var http = new HttpClient();
+        using var body = new StringContent("""{"text":""}""");
+        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(Token);
+
+        Task first = http.PostAsync(new Uri($"http://{node.Server.Address}{Search}"), body, leaving.Token);
+        using Socket listing = await silent.AcceptSocketAsync(Token);
+        string second = await node.Client.PostAsync(Plan, """{"entry":1}""");
+        await leaving.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+        string third;
+        do
+        {
+            third = await node.Client.PostAsync($"{Search}?timeout=1ms", """{"text":""}""");
+        } while (third.StartsWith("409 ", StringComparison.Ordinal));
+
+        Assert.StartsWith("409 ", second, StringComparison.Ordinal);
+        Assert.StartsWith("504 ", third, StringComparison.Ordinal);
     }
 
     [Fact]
