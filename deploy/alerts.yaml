@@ -68,3 +68,32 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations: { summary: "The p99 fsync latency of {{ $labels.instance }} exceeds 0.1 s" }
+
+      # The archive metrics exist only on nodes with --archive. Nodes apply a grace period, so this rule needs none.
+      - alert: GraftArchiveFailing
+        expr: graft_archive_failing > 0
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} reports that the archive is failing: run graft doctor" }
+
+      - alert: GraftArchiveNotConfigured
+        expr: (up{job="graft"} == 1 unless on (instance) graft_archive_failing) and on (job) graft_archive_failing
+        for: 30s
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} has no archive configured, but other nodes do" }
+
+      - alert: GraftArchiveUnverified
+        expr: max by (job) (graft_archive_verified) == 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "No node has verified that the archive can be restored" }
+
+      - alert: GraftArchiveLagging
+        expr: graft_archive_restorable_lag_seconds > 120
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "The newest restore point that {{ $labels.instance }} has verified lags behind the writes" }
+
+      - alert: GraftArchiveRepaired
+        expr: increase(graft_archive_repairs_total[1h]) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "Archived objects were lost or corrupt, so older restore points may be missing" }

@@ -39,6 +39,28 @@ public sealed partial class SqliteStateMachine
                 : null;
     }
 
+    /// <summary>
+    /// Whether a command switches away from an engine that this node's own SQLite library can't provide. Thread-safe.
+    /// </summary>
+    internal bool LeavesOtherLibrary(ReadOnlyMemory<byte> command)
+    {
+        if (command.Span is not [SqlFormat.Version, (byte)SqlCommandKind.Renew, ..])
+        {
+            return false;
+        }
+
+        try
+        {
+            SqlCommandCodec.ReadRenewal(command[2..], out string previous);
+            return !_agreement.Engines.HasOwnLibrary(previous);
+        }
+        catch (SqlFormatException)
+        {
+            // A malformed command has no effect.
+            return false;
+        }
+    }
+
     /// <summary>Whether the cluster uses the engine that this node was started with.</summary>
     internal bool IsOwnInForce => _agreement.IsOwnInForce;
 

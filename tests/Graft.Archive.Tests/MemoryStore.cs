@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Graft.Archive.Tests;
 
 /// <summary>An in-memory store whose calls a test can observe and fail.</summary>
@@ -12,17 +14,27 @@ internal sealed class MemoryStore : IArchiveStore
     /// <summary>Invoked before each call with the operation and the object name.</summary>
     internal Action<string, string> Before { get; set; } = static (_, _) => { };
 
+    /// <summary>Whether listings reveal that an object's array was replaced, as an ETag does.</summary>
+    internal bool HasVersions { get; set; } = true;
+
+    /// <summary>Selects the uploads that are acknowledged but not stored.</summary>
+    internal Func<string, bool> Drops { get; set; } = static _ => false;
+
+    /// <summary>The number of objects that all listings have returned.</summary>
+    internal long Listed { get; private set; }
+
     internal int PageObjects { get; init; } = 1000;
 
     public Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation) =>
-        CallAsync("put", name, () => _objects.TryAdd(name, content.ToArray()) ? PutOutcome.Stored
+        CallAsync("put", name, () => Drops(name) || _objects.TryAdd(name, content.ToArray()) ? PutOutcome.Stored
             : content.Span.SequenceEqual(_objects[name]) ? PutOutcome.Same
             : PutOutcome.Other);
 
     public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
         CallAsync("read", name, () =>
             _objects.TryGetValue(name, out byte[]? found)
-                ? (ReadOnlyMemory<byte>)found.Skip((int)offset).Take(count).ToArray()
+                ? (ReadOnlyMemory<byte>)
+                    found[(int)Math.Min(offset, found.Length)..(int)Math.Min(offset + count, found.Length)]
                 : throw ArchiveException.NotFound(Location, name)
         );
 
@@ -37,8 +49,9 @@ internal sealed class MemoryStore : IArchiveStore
                         && string.CompareOrdinal(each.Key, after) > 0
                     )
                     .Take(PageObjects + 1)
-                    .Select(static each => new StoredObject(each.Key, each.Value.Length)),
+                    .Select(each => new StoredObject(each.Key, each.Value.Length) { Version = VersionOf(each.Value) }),
             ];
+            Listed += found.Length;
             return new ObjectPage([.. found.Take(PageObjects)], found.Length <= PageObjects);
         });
 
@@ -46,6 +59,9 @@ internal sealed class MemoryStore : IArchiveStore
         CallAsync("delete", name, () => _objects.Remove(name));
 
     public void Dispose() { }
+
+    private string? VersionOf(byte[] content) =>
+        HasVersions ? NameText.Of(unchecked((uint)RuntimeHelpers.GetHashCode(content))) : null;
 
     private Task<T> CallAsync<T>(string what, string name, Func<T> call)
     {

@@ -182,7 +182,10 @@ internal sealed class BucketStore : IArchiveStore
             int skip = KeyOf("").Length;
             StoredObject[] found =
             [
-                .. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0)),
+                .. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0)
+                {
+                    Version = each.ETag,
+                }),
             ];
 
             // Any other XML document, such as a proxy's error page, is parsed as a listing without these fields.

@@ -29,11 +29,12 @@ internal sealed class FolderStore : IArchiveStore
     private readonly Func<IDisk> _open;
     private readonly FolderCalls _calls;
     private readonly TimeProvider _time;
+    private readonly string? _path;
     private volatile bool _isKnown;
 
     /// <summary>Creates the store without accessing the directory.</summary>
     internal FolderStore(string path, TimeProvider time)
-        : this(path, () => OpenFolder(path), time) { }
+        : this(path, () => OpenFolder(path), time) => _path = path;
 
     /// <summary>Creates a store on a custom disk, which is reopened for each call.</summary>
     internal FolderStore(string location, Func<IDisk> open, TimeProvider time)
@@ -89,7 +90,7 @@ internal sealed class FolderStore : IArchiveStore
                 IDisk disk = Open();
                 var found = new List<StoredObject>();
                 bool isLast = FolderWalk.Add(disk, "", prefix, after, PageObjects, found);
-                return new ObjectPage(found, isLast);
+                return new ObjectPage(found.ConvertAll(WithVersion), isLast);
             },
             cancellation
         );
@@ -120,6 +121,14 @@ internal sealed class FolderStore : IArchiveStore
                 ArchiveError.Away,
                 $"The archive directory {path} does not exist. Create the directory or mount its disk."
             );
+
+    private StoredObject WithVersion(StoredObject file) =>
+        _path is null
+            ? file
+            : file with
+            {
+                Version = NameText.Of((ulong)File.GetLastWriteTimeUtc(Path.Join(_path, file.Name)).Ticks),
+            };
 
     private IDisk Open()
     {

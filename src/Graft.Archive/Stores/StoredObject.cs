@@ -3,4 +3,8 @@ namespace Graft.Archive;
 /// <summary>An object in a store's listing.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="Bytes">The object's size.</param>
-internal readonly record struct StoredObject(string Name, long Bytes);
+internal readonly record struct StoredObject(string Name, long Bytes)
+{
+    /// <summary>A value that changes when the object is overwritten, or null if the store provides none.</summary>
+    internal string? Version { get; init; }
+}

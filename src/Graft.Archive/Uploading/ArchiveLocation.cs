@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Graft.Consensus;
 
 namespace Graft.Archive;
@@ -5,6 +6,9 @@ namespace Graft.Archive;
 /// <summary>The location and encryption keys of a cluster's archive.</summary>
 internal sealed record ArchiveLocation(IArchiveStore Store, ClusterId Cluster, ArchiveKeys Keys)
 {
+    /// <summary>The sealed segments that this process uploaded and hasn't read back. The values are unused.</summary>
+    internal ConcurrentDictionary<string, bool> OwnSegments { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Lists a group's objects in the archive, excluding tails.</summary>
     internal async Task<Inventory> ListAsync(GroupId group, CancellationToken cancellation) =>
         Inventory.Of(

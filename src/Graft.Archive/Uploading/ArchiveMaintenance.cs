@@ -12,6 +12,8 @@ internal sealed class ArchiveMaintenance(
     ArchiveLocation archive,
     IArchivedGroup group,
     LogRetentionFloor retentionFloor,
+    GroupVerifier verifier,
+    BaseSender bases,
     TimeSpan retention,
     TimeProvider time
 )
@@ -28,14 +30,26 @@ internal sealed class ArchiveMaintenance(
     // Tails older than this were left by a former leader. An active leader seals and deletes its tails sooner.
     private static readonly TimeSpan TailAge = GroupProgress.SealAge * 2;
 
-    // An upload this old has been abandoned.
-    private static readonly TimeSpan UnfinishedAge = TimeSpan.FromDays(7);
+    // Each run lists all of the group's objects, so a large archive is listed less often.
+    private static readonly TimeSpan IntervalPerObject = TimeSpan.FromMilliseconds(3);
 
+    // Limits the reads of one cleanup in a store that forbids deletion, where tails accumulate.
+    private const int TailsCleanedMax = 4096;
+
+    private readonly Uptime _clock = new(time);
     private TimeSpan _interval = IntervalMin;
-    private DateTimeOffset _nextPoll;
-    private DateTimeOffset _nextCleaning;
-    private DateTimeOffset? _baseDueSince;
+    private TimeSpan _fillInterval = IntervalMin;
+    private TimeSpan _nextPoll;
+    private TimeSpan _nextCleaning;
+    private TimeSpan? _baseDueSince;
     private LogIndex _seen;
+    private int _objects;
+
+    /// <summary>Whether the last run found that a base snapshot is due.</summary>
+    internal bool IsBaseDue => _baseDueSince is not null;
+
+    // A follower with another key than the leader's would add objects that restores can't read.
+    private bool MayUpload => group.IsLeader || verifier.SharesKey;
 
     /// <summary>Runs maintenance if it is due.</summary>
     /// <param name="isOwnTail">
@@ -47,7 +61,7 @@ internal sealed class ArchiveMaintenance(
     /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
     internal async Task PollAsync(Func<string, bool> isOwnTail, CancellationToken cancellation)
     {
-        DateTimeOffset now = time.GetUtcNow();
+        TimeSpan now = _clock.Now;
         if (now < _nextPoll)
         {
             return;
@@ -63,34 +77,47 @@ internal sealed class ArchiveMaintenance(
             _interval = IntervalMin;
         }
 
-        _nextPoll = time.GetUtcNow() + _interval;
+        _nextPoll = _clock.Now + _interval + (IntervalPerObject * _objects);
     }
 
     // Returns the delay until the next run.
-    private async Task<TimeSpan> PollAsync(
-        DateTimeOffset now,
-        Func<string, bool> isOwnTail,
-        CancellationToken cancellation
-    )
+    private async Task<TimeSpan> PollAsync(TimeSpan now, Func<string, bool> isOwnTail, CancellationToken cancellation)
     {
         Inventory found = await archive.ListAsync(group.Id, cancellation);
-        GroupHistory? history = await CopyCheck.RunAsync(archive, group, found, isOwnTail, cancellation);
+        _objects = found.Histories.Sum(static each => each.Pieces.Count + each.Bases.Sum(static one => one.Parts));
+        GroupHistory? history = await CopyCheck.RunAsync(
+            archive,
+            group,
+            found,
+            verifier.TailsAfter,
+            isOwnTail,
+            cancellation
+        );
         LogIndex last = history?.Known?.Last ?? default;
         if (history is not null)
         {
-            if (await FillGapsAsync(history, cancellation))
+            if (MayUpload && await FillGapsAsync(history, cancellation))
             {
-                return IntervalMin;
+                // Back off if the gap remains, because the store may be discarding the uploads.
+                TimeSpan pause = _fillInterval;
+                _fillInterval = pause * 2 < IntervalMax ? pause * 2 : IntervalMax;
+                return pause;
             }
 
-            retentionFloor.Release(group.Id, history.LastLogged);
+            _fillInterval = IntervalMin;
+            if (MayUpload || history.Logged.Count <= 1)
+            {
+                retentionFloor.Release(group.Id, history.LastLogged);
+            }
         }
 
         await SendBaseIfDueAsync(history, cancellation);
-        if (group.IsLeader && now >= _nextCleaning)
+
+        // While the newest point isn't restorable, older objects may be all that is left.
+        if (group.IsLeader && now >= _nextCleaning && verifier is { Problem: null, Restorable: not null })
         {
             _nextCleaning = now + CleaningInterval;
-            await CleanAsync(found, now - retention, isOwnTail, cancellation);
+            await CleanAsync(found, isOwnTail, cancellation);
         }
 
         bool isBusy = last != _seen;
@@ -143,79 +170,46 @@ internal sealed class ArchiveMaintenance(
     private async Task SendBaseIfDueAsync(GroupHistory? history, CancellationToken cancellation)
     {
         LogIndex start = await group.FindStartAsync(cancellation);
-        DateTimeOffset now = time.GetUtcNow();
-        BaseSnapshotDue need = BaseSchedule.Evaluate(history, start, now);
+        TimeSpan now = _clock.Now;
+        BaseSnapshotDue need = BaseSchedule.Evaluate(history, start, time.GetUtcNow());
         _baseDueSince = need == BaseSnapshotDue.None ? null : _baseDueSince ?? now;
         TimeSpan stagger = need == BaseSnapshotDue.Urgent ? StaggerIfUrgent : Stagger;
-        if (_baseDueSince is not { } since || now - since < group.BaseRank * stagger)
+
+        // A follower that finds nothing may have a separate directory, which its own upload would conceal.
+        if (
+            _baseDueSince is { } since
+            && (history is null ? group.IsLeader : now - since >= group.BaseRank * stagger)
+            && MayUpload
+            && !verifier.SeesUpload
+            && await bases.TrySendAsync(cancellation)
+        )
+        {
+            _baseDueSince = null;
+        }
+    }
+
+    private async Task CleanAsync(Inventory found, Func<string, bool> isOwnTail, CancellationToken cancellation)
+    {
+        if (found.Histories.FirstOrDefault(each => each.Epoch == group.Epoch) is not { } current)
         {
             return;
         }
 
-        Epoch epoch = group.Epoch;
-        using SnapshotReader? snapshot = await group.TakeSnapshotAsync(cancellation);
-        if (snapshot is null)
-        {
-            return;
-        }
-
-        EntryId last = snapshot.Snapshot.Last;
-        BaseName name = BaseName.Create(
-            archive.Cluster,
-            group.Id,
-            epoch,
-            last,
-            await FindTimeAsync(last.Index, cancellation)
+        // Older objects must not expire in favor of a corrupt base snapshot.
+        GroupHistory intact = verifier.Damaged.Aggregate(current, static (rest, each) =>
+            rest.Without(each.Object ?? "")
         );
-        var upload = new BaseUpload(archive.Store, name, archive.Keys, snapshot);
-        for (int failures = 0; !upload.IsComplete; )
-        {
-            try
-            {
-                await upload.SendNextAsync(cancellation);
-                failures = 0;
-            }
-            catch (ArchiveException) when (++failures < Pauses.Tries)
-            {
-                await Task.Delay(Pauses.After(failures), time, cancellation);
-            }
-        }
-
-        _baseDueSince = null;
-    }
-
-    // Returns the timestamp of a base snapshot that ends at the given entry. Overestimating is safe: the base snapshot
-    // is then used only for later restore points.
-    private async Task<DateTimeOffset> FindTimeAsync(LogIndex last, CancellationToken cancellation)
-    {
-        const ulong Searched = 100;
-        LogIndex first = last.Value > Searched ? new(last.Value - Searched) : new(1);
-        first = LogIndex.Max(first, (await group.FindStartAsync(cancellation)).Next);
-        EntryPage page = await group.ReadAsync(first, 1 << 20, cancellation);
-        bool isWhole = page.Entries.Count > 0 && page.Entries[^1].Id.Index >= last;
-        return (
-            isWhole
-                ? page
-                    .Entries.Where(entry => entry.Id.Index <= last)
-                    .Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload))
-                : null
-        ) ?? time.GetUtcNow();
-    }
-
-    private async Task CleanAsync(
-        Inventory found,
-        DateTimeOffset since,
-        Func<string, bool> isOwnTail,
-        CancellationToken cancellation
-    )
-    {
-        foreach (string old in Retention.FindOld(found.Histories, group.Epoch, since))
+        DateTimeOffset now = time.GetUtcNow();
+        (DateTimeOffset since, LogIndex through) = Retention.FindCutoff(intact, now, retention);
+        GroupHistory[] histories = [.. found.Histories.Select(each => each == current ? intact : each)];
+        foreach (string old in Retention.FindOld(histories, group.Epoch, since, through))
         {
             await archive.DeleteAsync(old, cancellation);
         }
 
-        DateTimeOffset now = time.GetUtcNow();
-        foreach (BaseName broken in found.Unfinished.Where(each => now - each.Time > UnfinishedAge))
+        // An unfinished upload is useless once a later one is complete.
+        LogIndex newest = intact.Bases is [.., var complete] ? complete.Last : default;
+        foreach (BaseName broken in found.Unfinished.Where(each => each.Last.Index < newest))
         {
             foreach (StoredObject part in await archive.Store.ListAllAsync($"{broken}-", cancellation))
             {
@@ -223,15 +217,14 @@ internal sealed class ArchiveMaintenance(
             }
         }
 
-        foreach (
-            StoredObject each in await archive.Store.ListAllAsync(ObjectName.OfTails(archive.Cluster), cancellation)
-        )
+        List<StoredObject> tails = await archive.Store.ListAllAsync(ObjectName.OfTails(archive.Cluster), cancellation);
+        foreach (StoredObject each in tails.Take(TailsCleanedMax))
         {
             if (
                 ObjectName.Parse(each.Name) is TailName tail
                 && now - tail.Time > TailAge
                 && !isOwnTail(each.Name)
-                && (tail.Time < since || await IsSealedAsync(each.Name, found, cancellation))
+                && await IsObsoleteAsync(tail, histories, since, through, cancellation)
             )
             {
                 await archive.DeleteAsync(each.Name, cancellation);
@@ -239,16 +232,31 @@ internal sealed class ArchiveMaintenance(
         }
     }
 
-    // Returns whether sealed segments contain all of a tail's entries. A tail with entries of other groups is left for
-    // their leaders to check.
-    private async Task<bool> IsSealedAsync(string name, Inventory found, CancellationToken cancellation)
+    // Returns whether each of a tail's entries is in a sealed segment or has expired. A tail with entries of other
+    // groups is left for their leaders to check.
+    private async Task<bool> IsObsoleteAsync(
+        TailName tail,
+        GroupHistory[] histories,
+        DateTimeOffset since,
+        LogIndex through,
+        CancellationToken cancellation
+    )
     {
-        IReadOnlyList<LogRun> runs = await archive.FindRunsAsync(name, cancellation);
-        return runs.Count > 0
-            && runs.All(run =>
-                run.Group == group.Id
-                && found.Histories.FirstOrDefault(each => each.Epoch == run.Epoch) is { } history
-                && new IndexRange(run.First, run.Last).Without(history.Logged).Count == 0
+        IReadOnlyList<LogRun> runs = await archive.FindRunsAsync(tail.ToString(), cancellation);
+        LogIndex kept = Array
+            .Find(histories, each => each.Epoch == group.Epoch)
+            ?.Bases.LastOrDefault(each => each.Last <= through)
+            ?.Last
+            ?? default;
+        return runs.Count == 0
+            ? tail.Time < since
+            : runs.All(run =>
+                (tail.Time < since && (run.Group != group.Id || run.Epoch != group.Epoch || run.Last <= kept))
+                || (
+                    run.Group == group.Id
+                    && Array.Find(histories, each => each.Epoch == run.Epoch) is { } history
+                    && new IndexRange(run.First, run.Last).Without(history.Logged).Count == 0
+                )
             );
     }
 }

@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Archive;
 
 /// <summary>The options of a <see cref="ClusterArchiver"/>.</summary>
@@ -16,6 +18,12 @@ internal sealed record ArchiverOptions
 
     /// <summary>Called once when such a conflict is detected.</summary>
     internal Action<Refusal>? OnRefused { get; init; }
+
+    /// <summary>Stores, across restarts, which of a group's objects this node has verified.</summary>
+    internal Action<GroupId, IReadOnlyList<string>>? SaveChecks { get; init; }
+
+    /// <summary>Returns the lines last passed to <see cref="SaveChecks"/> for the same archive and key.</summary>
+    internal Func<GroupId, IReadOnlyList<string>>? LoadChecks { get; init; }
 }
 
 /// <summary>Records that another cluster writes to the archive, so this one must not.</summary>

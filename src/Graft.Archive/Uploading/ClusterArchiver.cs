@@ -8,7 +8,7 @@ namespace Graft.Archive;
 /// <remarks>
 /// <para>
 /// Tails, sealed segments and base snapshots are uploaded by separate loops, so a large upload doesn't delay the newest
-/// entries. The archiver never blocks the node.
+/// entries. Two more loops verify and repair the archive. The archiver never blocks the node.
 /// </para>
 /// <para>Thread-safe.</para>
 /// </remarks>
@@ -27,13 +27,16 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private readonly ArchiverOptions _options;
     private readonly TimeProvider _time;
     private readonly TailSender _tails;
-    private readonly Dictionary<GroupId, ArchiveMaintenance> _maintenance = [];
-    private readonly FailureTracker[] _failures = [new(), new(), new()];
+    private readonly NodeId _node;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<GroupId, GroupUpkeep> _upkeep = [];
+    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new()];
     private readonly CancellationTokenSource _ending = new();
     private readonly Task[] _loops;
     private ImmutableDictionary<GroupId, GroupSender> _senders = ImmutableDictionary<GroupId, GroupSender>.Empty;
     private DateTimeOffset _nextComparison;
     private Refusal? _refused;
+    private long _repairs;
 
     // When the oldest entry that isn't archived yet began waiting, in UTC ticks. Zero if no entries are waiting.
     private long _waitingSince;
@@ -55,7 +58,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     )
     {
         (_archive, _groups, _retentionFloor, _options, _time) = (archive, groups, retentionFloor, options, time);
-        (_tails, _refused) = (new TailSender(archive, node, time), options.Refused);
+        (_node, _tails, _refused) = (node, new TailSender(archive, node, time), options.Refused);
         if (_refused is not null)
         {
             retentionFloor.End();
@@ -66,6 +69,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             RepeatAsync(_failures[0], SendAsync),
             RepeatAsync(_failures[1], SealAsync),
             RepeatAsync(_failures[2], MaintainAsync),
+            RepeatAsync(_failures[3], VerifyAsync),
+            RepeatAsync(_failures[4], RepairAsync),
         ];
     }
 
@@ -89,6 +94,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 .MinBy(static each => each!.Value.Since);
             return failure is var (begin, reason, hasWorked) && (!hasWorked || now - begin >= ArchiveHealth.GracePeriod)
                     ? new(behind, begin, reason)
+                : _groups().Select(group => UpkeepOf(group).Trouble).FirstOrDefault(static each => each is not null)
+                    is var (troubleSince, why)
+                    ? new(behind, troubleSince, why)
                 : behind >= ArchiveHealth.GracePeriod
                     ? new(
                         behind,
@@ -100,12 +108,60 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         }
     }
 
+    /// <summary>The number of repairs that this node has started because objects were lost or corrupt.</summary>
+    internal long Repairs => Interlocked.Read(ref _repairs);
+
+    /// <summary>Returns the restore points of a group that this node has verified, or null if there are none.</summary>
+    internal RestorableState? FindRestorable(IArchivedGroup group) =>
+        Volatile.Read(ref _refused) is null ? UpkeepOf(group).Verifier.Restorable : null;
+
+    /// <summary>Returns the errors for a group's objects that this node has found corrupt.</summary>
+    internal IReadOnlyList<ArchiveException> FindDamaged(IArchivedGroup group) => UpkeepOf(group).Verifier.Damaged;
+
+    /// <summary>Uploads a base snapshot now, and completes once the snapshot has been read back.</summary>
+    /// <exception cref="ArchiveException">The snapshot wasn't stored.</exception>
+    internal async Task<ArchivedBase> SendBaseAsync(IArchivedGroup group, CancellationToken cancellation)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+        GroupUpkeep upkeep = UpkeepOf(group);
+        try
+        {
+            if (Volatile.Read(ref _refused) is null)
+            {
+                Inventory found = await _archive.ListAsync(group.Id, either.Token);
+                await CopyCheck.RunAsync(
+                    _archive,
+                    group,
+                    found,
+                    upkeep.Verifier.TailsAfter,
+                    _tails.IsOwn,
+                    either.Token
+                );
+                return await upkeep.Bases.SendNowAsync(either.Token);
+            }
+        }
+        catch (ArchiveConflictException other)
+        {
+            Refuse(other);
+        }
+
+        throw new ArchiveException(ArchiveError.Refused, Volatile.Read(ref _refused)!.Why);
+    }
+
     public async ValueTask DisposeAsync()
     {
         Cancel();
         foreach (Task loop in _loops)
         {
             await loop;
+        }
+
+        lock (_gate)
+        {
+            foreach (GroupUpkeep upkeep in _upkeep.Values)
+            {
+                upkeep.Verifier.Save();
+            }
         }
 
         // Upload the remaining entries, so that the final writes are archived even if this is the last node to stop.
@@ -199,12 +255,16 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         ImmutableDictionary<GroupId, GroupSender> leading = ImmutableDictionary<GroupId, GroupSender>.Empty;
         foreach (IArchivedGroup group in _groups().Where(static group => group.IsLeader))
         {
-            leading = leading.Add(
-                group.Id,
-                _senders.TryGetValue(group.Id, out GroupSender? known) && known.Epoch == group.Epoch
-                    ? known
-                    : await GroupSender.BeginAsync(_archive, group, _time, cancellation)
-            );
+            GroupUpkeep upkeep = UpkeepOf(group);
+            bool mustResend = upkeep.MustResend;
+            if (mustResend || !_senders.TryGetValue(group.Id, out GroupSender? sender) || sender.Epoch != group.Epoch)
+            {
+                sender = await GroupSender.BeginAsync(_archive, group, upkeep.Verifier.TailsAfter, _time, cancellation);
+                sender.SendsAnyEntry = mustResend;
+                upkeep.MustResend &= !mustResend;
+            }
+
+            leading = leading.Add(group.Id, sender);
         }
 
         Volatile.Write(ref _senders, leading);
@@ -250,15 +310,50 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     {
         foreach (IArchivedGroup group in _groups())
         {
-            if (!_maintenance.TryGetValue(group.Id, out ArchiveMaintenance? maintenance))
-            {
-                maintenance = new ArchiveMaintenance(_archive, group, _retentionFloor, _options.Retention, _time);
-                _maintenance.Add(group.Id, maintenance);
-            }
-
-            await maintenance.PollAsync(_tails.IsOwn, cancellation);
+            await UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation);
         }
 
         return MaintenanceInterval;
+    }
+
+    private async Task<TimeSpan> VerifyAsync(CancellationToken cancellation)
+    {
+        foreach (IArchivedGroup group in _groups())
+        {
+            await UpkeepOf(group).Verifier.PollAsync(cancellation);
+        }
+
+        return Interval;
+    }
+
+    private async Task<TimeSpan> RepairAsync(CancellationToken cancellation)
+    {
+        foreach (IArchivedGroup group in _groups())
+        {
+            // A sender exists only after the archive was compared with the log, so a copied cluster repairs nothing.
+            await UpkeepOf(group)
+                .RepairAsync(
+                    mayRepair: group.IsLeader && Volatile.Read(ref _senders).ContainsKey(group.Id),
+                    isUploading: Volatile.Read(ref _waitingSince) != 0,
+                    () => Interlocked.Increment(ref _repairs),
+                    cancellation
+                );
+        }
+
+        return Interval;
+    }
+
+    // Recovery from quorum loss starts a new history, so nothing that was verified before counts.
+    private GroupUpkeep UpkeepOf(IArchivedGroup group)
+    {
+        lock (_gate)
+        {
+            if (!_upkeep.TryGetValue(group.Id, out GroupUpkeep? upkeep) || upkeep.Verifier.Epoch != group.Epoch)
+            {
+                _upkeep[group.Id] = upkeep = new(_archive, group, _node, _retentionFloor, _options, _time);
+            }
+
+            return upkeep;
+        }
     }
 }

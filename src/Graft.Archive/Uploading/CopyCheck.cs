@@ -17,6 +17,7 @@ internal static class CopyCheck
     /// <param name="archive">The archive.</param>
     /// <param name="group">The group.</param>
     /// <param name="found">The listing of the group's objects.</param>
+    /// <param name="tailsAfter">A name that sorts before the newest tails, or empty.</param>
     /// <param name="isOwnTail">
     /// Returns whether this node uploaded a given tail. Such tails aren't read back.
     /// </param>
@@ -28,13 +29,18 @@ internal static class CopyCheck
         ArchiveLocation archive,
         IArchivedGroup group,
         Inventory found,
+        string tailsAfter,
         Func<string, bool> isOwnTail,
         CancellationToken cancellation
     )
     {
         Epoch epoch = group.Epoch;
         GroupHistory? history = found.Histories.FirstOrDefault(each => each.Epoch == epoch);
-        List<StoredObject> tails = await archive.Store.ListAllAsync(ObjectName.OfTails(archive.Cluster), cancellation);
+        List<StoredObject> tails = await archive.Store.ListAllAsync(
+            ObjectName.OfTails(archive.Cluster),
+            cancellation,
+            tailsAfter
+        );
         List<string> names =
         [
             .. tails.TakeLast(TailsCompared).Select(static tail => tail.Name).Where(name => !isOwnTail(name)),

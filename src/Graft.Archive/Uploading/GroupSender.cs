@@ -27,12 +27,18 @@ internal sealed class GroupSender
 
     internal GroupProgress Progress { get; }
 
+    /// <summary>
+    /// Whether the next upload needs no command. After a key change, restores need a newest tail with the new key.
+    /// </summary>
+    internal bool SendsAnyEntry { get; set; }
+
     /// <summary>Creates a sender that resumes where the archive ends.</summary>
     /// <exception cref="ArchiveConflictException">The archive has entries that this cluster doesn't.</exception>
     /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
     internal static async Task<GroupSender> BeginAsync(
         ArchiveLocation archive,
         IArchivedGroup group,
+        string tailsAfter,
         TimeProvider time,
         CancellationToken cancellation
     )
@@ -41,6 +47,7 @@ internal sealed class GroupSender
             archive,
             group,
             await archive.ListAsync(group.Id, cancellation),
+            tailsAfter,
             static _ => false,
             cancellation
         );
@@ -160,11 +167,12 @@ internal sealed class GroupSender
 
     private async Task<LogPart?> TakeAsync(EntryMark before, EntryPage page, CancellationToken cancellation)
     {
-        if (page.IsCut || !page.Entries.Any(static entry => entry.Kind == EntryKind.Command))
+        if (page.IsCut || !page.Entries.Any(entry => SendsAnyEntry || entry.Kind == EntryKind.Command))
         {
             return null;
         }
 
+        SendsAnyEntry = false;
         await SealedSegmentStore.WriteSkipsAsync(_archive, _group.Id, Epoch, page.Entries, cancellation);
         return new(_group.Id, Epoch, before, page.Entries);
     }

@@ -19,6 +19,11 @@ internal interface IArchivedGroup
     /// </summary>
     int BaseRank { get; }
 
+    /// <summary>
+    /// Whether an entry switches to another SQLite library. No single library can replay the log across such an entry.
+    /// </summary>
+    bool ChangesLibrary(in StoredEntry entry);
+
     /// <inheritdoc cref="GraftGroup.ReadEntriesAsync"/>
     Task<EntryPage> ReadAsync(LogIndex first, int bytesMax, CancellationToken cancellation);
 

@@ -5,6 +5,48 @@ namespace Graft.Archive;
 /// <summary>Decides which objects have expired.</summary>
 internal static class Retention
 {
+    // The most that the difference between two consecutive timestamps counts for.
+    private static readonly TimeSpan StepMax = TimeSpan.FromDays(1);
+
+    /// <summary>Finds the newest point that is older than the retention period, even if a clock was wrong.</summary>
+    /// <remarks>
+    /// A clock that jumps ahead is indistinguishable from a long pause between writes. So the age of a point is the sum
+    /// of the steps between the timestamps that follow it in the log, and each step counts for at most a day. The
+    /// period is extended by the same amount, so a jump of any size expires nothing early.
+    /// </remarks>
+    /// <returns>The point's time and index, or the minimum values if no point is old enough.</returns>
+    internal static (DateTimeOffset Since, LogIndex Through) FindCutoff(
+        GroupHistory history,
+        DateTimeOffset now,
+        TimeSpan retention
+    )
+    {
+        TimeSpan age = -StepMax;
+        DateTimeOffset later = now;
+        foreach (
+            (LogIndex last, DateTimeOffset time) in history
+                .Pieces.Select(static piece => (piece.Last, piece.Time))
+                .Concat(history.Bases.Select(static each => (each.Last, each.Name.Time)))
+                .Where(static each => each.Time.Year > 1)
+                .OrderByDescending(static each => each.Last)
+        )
+        {
+            // Timestamps that go back and forth, as with leaders whose clocks differ, count only once.
+            if (time < later)
+            {
+                age += later - time < StepMax ? later - time : StepMax;
+                later = time;
+            }
+
+            if (age >= retention)
+            {
+                return (later, last);
+            }
+        }
+
+        return (DateTimeOffset.MinValue, default);
+    }
+
     /// <summary>Finds the objects that aren't needed for any restore point since a given time.</summary>
     /// <remarks>
     /// The last base snapshot before that time is kept, along with all later objects. If there is no such snapshot,
@@ -13,16 +55,18 @@ internal static class Retention
     /// <param name="histories">All of a group's histories.</param>
     /// <param name="epoch">The cluster's epoch.</param>
     /// <param name="since">The oldest restore point to retain.</param>
+    /// <param name="through">If set, later entries are retained whatever their timestamps are.</param>
     /// <returns>The object names, in deletion order.</returns>
     internal static IReadOnlyList<string> FindOld(
         IReadOnlyList<GroupHistory> histories,
         Epoch epoch,
-        DateTimeOffset since
+        DateTimeOffset since,
+        LogIndex? through = null
     )
     {
         if (
             histories.FirstOrDefault(each => each.Epoch == epoch) is not { } current
-            || FindFirst(current, since) is not { } first
+            || FindFirst(current, since, through ?? new(ulong.MaxValue)) is not { } first
         )
         {
             return [];
@@ -45,11 +89,11 @@ internal static class Retention
 
     // Finds the oldest base snapshot to keep. A base snapshot that includes an entry that was later skipped is
     // unusable, so the previous one must be kept.
-    private static ArchivedBase? FindFirst(GroupHistory history, DateTimeOffset since)
+    private static ArchivedBase? FindFirst(GroupHistory history, DateTimeOffset since, LogIndex through)
     {
         ArchivedBase? first = null;
         LogIndex before = default;
-        foreach (ArchivedBase each in history.Bases.Where(each => each.Name.Time <= since))
+        foreach (ArchivedBase each in history.Bases.Where(each => each.Name.Time <= since && each.Last <= through))
         {
             if (!history.Skips.Any(skip => skip.Index > before && skip.Index <= each.Last))
             {
@@ -62,8 +106,11 @@ internal static class Retention
         return first;
     }
 
-    // Returns the last part first. That part marks a base snapshot as complete, so it must be deleted first.
-    private static IEnumerable<string> NamesOf(ArchivedBase old) =>
+    /// <summary>
+    /// Returns the names of a base snapshot's parts, last part first. That part marks the snapshot as complete, so it
+    /// must be deleted first.
+    /// </summary>
+    internal static IEnumerable<string> NamesOf(ArchivedBase old) =>
         Enumerable
             .Range(0, old.Parts)
             .Reverse()

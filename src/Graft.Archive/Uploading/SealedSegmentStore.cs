@@ -12,10 +12,13 @@ internal static class SealedSegmentStore
     internal static async Task SendAsync(ArchiveLocation archive, LogPart part, CancellationToken cancellation)
     {
         (LogName name, ReadOnlyMemory<byte> content) = LogObjectWriter.Seal(archive.Cluster, archive.Keys, part);
+        archive.OwnSegments[name.ToString()] = true;
         if (await archive.Store.PutAsync(name.ToString(), content, cancellation) != PutOutcome.Other)
         {
             return;
         }
+
+        archive.OwnSegments.TryRemove(name.ToString(), out _);
 
         // Every object has its own salt, so different bytes don't imply different entries. Compare the digests.
         IReadOnlyList<LogRun> existing = await LogObject.ReadRunsAsync(

@@ -32,6 +32,21 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         }
     }
 
+    /// <summary>The state of the archive, according to the members that responded.</summary>
+    internal ArchiveVerdict Archive
+    {
+        get
+        {
+            var nodes = new List<NodeVitals>();
+            foreach (Row row in All)
+            {
+                nodes.Add(row.Vitals);
+            }
+
+            return ArchiveVerdict.Of(nodes);
+        }
+    }
+
     internal NodeVitals? Find(NodeId node)
     {
         foreach (Row row in All)

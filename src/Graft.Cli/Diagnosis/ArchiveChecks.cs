@@ -5,8 +5,8 @@ namespace Graft.Cli;
 /// <summary>Checks that the cluster's writes are being archived, if any node has an archive configured.</summary>
 internal static class ArchiveChecks
 {
-    // A normal upload to a bucket can take this long.
-    private static readonly TimeSpan NormalLag = TimeSpan.FromSeconds(5);
+    // Verification normally takes up to 20 seconds.
+    private static readonly TimeSpan LagMax = TimeSpan.FromMinutes(1);
 
     /// <summary>Whether the cluster runs a <c>graft run</c> application, whose databases are not archived.</summary>
     internal static bool HasProgram(IReadOnlyList<(string Node, NodeReport Report)> reports) =>
@@ -44,18 +44,24 @@ internal static class ArchiveChecks
             string time = vitals is { ArchiveTroubleSince: { } since, Clock: { } now }
                 ? $" for {Durations.Roughly(now - since)}"
                 : "";
-            checks.Add(CheckLevel.Fail, $"{node} has been unable to use the archive{time}", vitals.ArchiveTrouble);
+            checks.Add(
+                CheckLevel.Fail,
+                $"{node} reports that the archive has been failing{time}",
+                vitals.ArchiveTrouble
+            );
         }
 
         string[] without =
         [
-            .. reports.Where(static each => each.Report.Vitals.Archive.Length == 0).Select(static each => each.Node),
+            .. reports
+                .Where(static each => each.Report.Vitals is { Archive.Length: 0, IsWitness: false })
+                .Select(static each => each.Node),
         ];
         string[] locations = [.. with.Select(static each => each.Vitals.Archive).Distinct(StringComparer.Ordinal)];
         if (without.Length > 0)
         {
             checks.Add(
-                CheckLevel.Warn,
+                CheckLevel.Fail,
                 $"{string.Join(", ", without)} {(without.Length == 1 ? "has" : "have")} no archive configured, but "
                     + "the other nodes do",
                 "writes are not archived while such a node is the leader. Start all nodes with the same --archive"
@@ -69,14 +75,23 @@ internal static class ArchiveChecks
                 "each archive contains only the writes of some leaders. Start all nodes with the same --archive"
             );
         }
-        else if (with.All(static each => each.Vitals.ArchiveTrouble.Length == 0))
+
+        var archive = ArchiveVerdict.Of([.. reports.Select(static each => each.Report.Vitals)]);
+        if (archive.State is ArchiveState.Unverified or ArchiveState.Unverifiable)
         {
-            TimeSpan behind = with.Max(static each => each.Vitals.ArchiveBehind ?? default);
+            checks.Add(CheckLevel.Warn, $"the archive in {archive.Location} is not verified yet", archive.Why);
+        }
+        else if (archive.State == ArchiveState.Verified && without.Length == 0 && locations.Length == 1)
+        {
             checks.Add(
-                CheckLevel.Ok,
-                behind > NormalLag
-                    ? $"writes are archived in {locations[0]}, with a lag of {Durations.Roughly(behind)}"
-                    : $"all writes are archived in {locations[0]}"
+                archive.Lag > LagMax ? CheckLevel.Warn : CheckLevel.Ok,
+                archive.Lag switch
+                {
+                    null => $"writes are archived in {archive.Location} up to entry {Words.Number(archive.Entry ?? 0)}",
+                    { Ticks: 0 } => $"all writes are archived in {archive.Location}",
+                    { } lag => $"writes are archived in {archive.Location}, with a lag of {Durations.Roughly(lag)}",
+                },
+                ArchiveText.Range(archive)
             );
         }
     }

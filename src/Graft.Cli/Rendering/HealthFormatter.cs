@@ -35,14 +35,11 @@ internal static class HealthFormatter
             // Each node only knows about the backups that were downloaded from that node.
             : view.Members.All(member => ClusterHealth.IsUp(view, member)) ? "no backup recorded"
             : "no backup recorded on the reachable nodes",
-            .. leader.Archive.Length > 0 && OfProgram(view, vitals).Length == 0
-                ? [$"archive lag {Durations.Format(leader.ArchiveBehind ?? default)}"]
-                : Array.Empty<string>(),
             .. leader.TimeZone is "" or "UTC" ? Array.Empty<string>() : [$"time zone {leader.TimeZone}"],
             .. leader.DropTableCascade == true ? [$"{DropTableCascade.Key} on"] : Array.Empty<string>(),
         ];
         return $"{string.Join("   ", writes)}\n{string.Join("   ", data)}\n"
-            + OfProgram(view, vitals)
+            + (OfProgram(view, vitals) is { Length: > 0 } program ? program : ArchiveText.Line(vitals.Archive))
             + OfProgramFiles(view, vitals)
             + OfTransactions(view, vitals)
             + OfCopies(leader);
@@ -135,9 +132,9 @@ internal static class HealthFormatter
                 + "nodes; run graft doctor for details\n";
         }
 
-        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.ArchiveTrouble.Length > 0) is { } failing)
+        if (vitals.Archive.State == ArchiveState.Failing)
         {
-            return $"next: {NodeNames.Name(failing)} can't use the archive; run graft doctor for details\n";
+            return "next: the archive is failing; run graft doctor for details\n";
         }
 
         if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Library.Length > 0) is { } waiting)
@@ -178,6 +175,7 @@ internal static class HealthFormatter
 
     internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals)
     {
+        ArchiveText.WriteJson(json, vitals.Archive);
         if (vitals.Find(view.Leader) is { } leader)
         {
             Write(json, "commitsPerSecond", leader.Commits is null ? null : PerSecond(leader));

@@ -85,6 +85,20 @@ internal static class StatusText
             : $"{(health.Word == "DEGRADED" ? "WARNING" : "CRITICAL")} {Key(health)}: "
                 + $"{Detail(health)}{(health.Troubled > 0 ? " (run graft doctor for details)" : "")}";
 
+    /// <summary>Formats the result of <c>--check</c> for a cluster that may have an archive.</summary>
+    internal static string Check(ClusterHealth health, ArchiveVerdict archive) =>
+        (health.IsHealthy, archive.State) switch
+        {
+            (true, ArchiveState.Failing) =>
+                $"CRITICAL archive-failing: {Detail(health)} (run graft doctor for details)",
+            (true, ArchiveState.Unverified) =>
+                $"WARNING archive-unverified: {Detail(health)} (run graft doctor for details)",
+            (_, ArchiveState.Failing) => $"{Check(health)}; the archive is failing",
+            (_, ArchiveState.Unverified or ArchiveState.Unverifiable) =>
+                $"{Check(health)}; the archive is not verified",
+            _ => Check(health),
+        };
+
     internal static string Json(ClusterId cluster, MembersView view, MemberHealth vitals) =>
         JsonText.OfKind("ClusterStatus", json =>
         {

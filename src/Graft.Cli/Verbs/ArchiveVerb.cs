@@ -33,6 +33,7 @@ internal static class ArchiveVerb
         };
         input.AddTo(verb, isOfOne: false);
         verb.Subcommands.Add(ArchiveFind.Build(verbs));
+        verb.Subcommands.Add(ArchiveSnapshot.Build(verbs));
         verb.Subcommands.Add(ArchiveUndo.Build(verbs));
         verb.Subcommands.Add(ArchiveVerify.Build(verbs));
         return verbs.With(verb, async (run, cancellation) =>

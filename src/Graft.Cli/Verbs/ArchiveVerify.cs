@@ -12,10 +12,16 @@ internal static class ArchiveVerify
     {
         Argument<string> url = ArchiveVerb.Url();
         var input = new ArchiveInput();
+        var maxAge = new Option<string?>("--max-age")
+        {
+            Description = "Fail with exit code 8 if the latest restorable write is older than this, such as 1h",
+            HelpName = "time",
+        };
         var verb = new GraftVerb("verify", "Check that the latest restore point can be restored")
         {
             Arguments = { url },
-            Examples = ["graft archive verify /backups/graft"],
+            Options = { maxAge },
+            Examples = ["graft archive verify /backups/graft", "graft archive verify /backups/graft --max-age 1h"],
             Remarks =
             [
                 "No node is contacted or changed. The database is restored into the temporary",
@@ -27,6 +33,8 @@ internal static class ArchiveVerify
         input.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
+            TimeSpan? ageMax = run.Typed.GetValue(maxAge) is { } typed ? ReadAge(typed) : null;
+            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             long begun = run.Terminal.Time.GetTimestamp();
@@ -47,6 +55,11 @@ internal static class ArchiveVerify
                 var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false);
                 return new Trial(restored, report, run.Terminal.Time.GetElapsedTime(begun));
             });
+            if (ageMax is { } limit)
+            {
+                CheckAge(trial.Made, now, run.Terminal.Time.GetUtcNow(), limit);
+            }
+
             await run.Terminal.Out.WriteAsync(
                 run.IsJson ? trial.Json()
                 : run.IsQuiet ? ""
@@ -54,6 +67,40 @@ internal static class ArchiveVerify
             );
             return 0;
         });
+    }
+
+    private static TimeSpan ReadAge(string text) =>
+        Durations.TryParse(text, out TimeSpan age) && age > TimeSpan.Zero
+            ? age
+            : throw Failure.Usage($"--max-age: expected a duration such as 10m or 26h, found '{text}'");
+
+    // The age counts from the start of the command, because the restore itself may take long. A timestamp in the future
+    // fails too, since it would otherwise pass for as long as it is ahead.
+    private static void CheckAge(RestoredDatabase restored, DateTimeOffset begun, DateTimeOffset ended, TimeSpan limit)
+    {
+        bool isOld = begun - restored.Time > limit;
+        if (isOld || restored.Time - ended > limit)
+        {
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Findings,
+                    isOld
+                        ? $"the latest restorable write is {Durations.Roughly(begun - restored.Time)} old"
+                        : "the latest restorable write is dated "
+                            + $"{Durations.Roughly(restored.Time - ended)} in the future"
+                )
+                {
+                    Facts =
+                    [
+                        $"the archive contains {restored.Place}",
+                        isOld
+                            ? "archiving has stopped, or the cluster has had no writes within --max-age"
+                            : "the clock of this machine or of a node is wrong, so the age is unknown",
+                    ],
+                    Hints = ["graft doctor"],
+                }
+            );
+        }
     }
 
     private sealed record Trial(RestoredDatabase Made, StateReport? Report, TimeSpan Taken)

@@ -18,7 +18,8 @@ internal static class StatusVerb
         var check = new Option<bool>("--check")
         {
             Description =
-                "Print a one-line summary. The exit code is 8 if a voter is down or a member is not applying writes",
+                "Print a one-line summary. The exit code is 8 if a voter is down, a member is not applying writes, "
+                + "or the archive is failing or not verified yet",
         };
         var watch = new Option<bool>("--watch", "-w")
         {
@@ -53,11 +54,16 @@ internal static class StatusVerb
                 ? MemberHealth.None
                 : await MemberHealth.QueryAsync(run, view, cancellation);
             ClusterHealth health = view is not null ? ClusterHealth.Of(view, vitals) : ClusterHealth.Of(seen!);
+            ArchiveVerdict archive = vitals.Archive;
             bool isCheck = run.Typed.GetValue(check);
             await run.Terminal.ShowAsync(
-                isCheck && !run.IsJson ? $"{StatusText.Check(health)}\n" : Render(run, cluster, view, vitals, seen)
+                isCheck && !run.IsJson
+                    ? $"{StatusText.Check(health, archive)}\n"
+                    : Render(run, cluster, view, vitals, seen)
             );
-            return health.IsHealthy ? 0
+
+            // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
+            return health.IsHealthy && archive.State is not (ArchiveState.Failing or ArchiveState.Unverified) ? 0
                 : isCheck ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;

@@ -178,6 +178,24 @@ public sealed record NodeVitals
     /// </summary>
     internal TimeSpan? ArchiveBehind { get; init; }
 
+    /// <summary>What the node has verified. Null if the node has no archive or its version does not verify.</summary>
+    internal ArchiveReadBack? ArchiveReadBack { get; init; }
+
+    /// <summary>The newest restore point that the node has verified, or null if there is none.</summary>
+    internal long? ArchiveEntry { get; init; }
+
+    /// <summary>The time from which the log up to <see cref="ArchiveEntry"/> is unbroken.</summary>
+    internal DateTimeOffset? ArchiveSince { get; init; }
+
+    /// <summary>The time of <see cref="ArchiveEntry"/>.</summary>
+    internal DateTimeOffset? ArchiveUntil { get; init; }
+
+    /// <summary>The age of the oldest write after <see cref="ArchiveEntry"/>, or zero if there is none.</summary>
+    internal TimeSpan? ArchiveLag { get; init; }
+
+    /// <summary>Whether the node is a witness. Also false if the node's version does not report this.</summary>
+    internal bool IsWitness { get; init; }
+
     /// <summary>
     /// Whether only one node has a full copy of the latest writes. Null if the node is not the leader.
     /// </summary>
@@ -232,6 +250,12 @@ public sealed record NodeVitals
             Number(DropTableCascade),
             ProgramLastRun,
             ProgramUnreplicatedFiles,
+            (long?)ArchiveReadBack,
+            ArchiveEntry,
+            ArchiveSince?.UtcTicks,
+            ArchiveUntil?.UtcTicks,
+            ArchiveLag?.Ticks,
+            IsWitness ? 1 : null,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -333,6 +357,15 @@ public sealed record NodeVitals
             24 => vitals with { DropTableCascade = number != 0 },
             25 => vitals with { ProgramLastRun = number },
             26 => vitals with { ProgramUnreplicatedFiles = number },
+            27 when number <= (long)Network.ArchiveReadBack.Sufficient => vitals with
+            {
+                ArchiveReadBack = (ArchiveReadBack)number,
+            },
+            28 => vitals with { ArchiveEntry = number },
+            29 => vitals with { ArchiveSince = At(number) },
+            30 => vitals with { ArchiveUntil = At(number) },
+            31 => vitals with { ArchiveLag = new TimeSpan(number) },
+            32 => vitals with { IsWitness = number != 0 },
             _ => vitals,
         };
 

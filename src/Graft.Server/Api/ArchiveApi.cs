@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Graft.Archive;
+using Graft.Network;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
@@ -9,31 +11,110 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
 {
     internal async Task ShowAsync(RequestContext exchange)
     {
-        JsonObject response = archive is null
-            ? new JsonObject { ["place"] = null }
-            : await DescribeAsync(archive, exchange);
+        IReadOnlyList<MemberReport> reports = await cluster.QueryMembersAsync(exchange.Aborted);
+        NodeVitals[] nodes = [.. reports.Select(static report => report.Vitals).OfType<NodeVitals>()];
+        var response = new JsonObject { ["place"] = archive?.Location };
+        if (ArchiveVerdict.Of(nodes) is { State: not ArchiveState.Off } verdict)
+        {
+            Add(response, verdict);
+        }
+
+        if (archive is not null)
+        {
+            // Only the leader knows how far the uploads lag.
+            ArchiveHealth health = archive.Health;
+            response["behind_seconds"] = nodes.Max(static node => node.ArchiveBehind)?.TotalSeconds;
+            response["trouble"] = health.Trouble.Length > 0 ? health.Trouble : null;
+            response["trouble_since"] = TextOf(health.Since);
+            response["retention_days"] = archive.Retention.TotalDays;
+            if (!exchange.Parameters.Has("brief"))
+            {
+                await AddInventoryAsync(response, archive, exchange);
+            }
+        }
+
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 
-    private async Task<JsonObject> DescribeAsync(NodeArchive nodeArchive, RequestContext exchange)
+    /// <summary>Uploads a base snapshot, and responds once the snapshot has been read back.</summary>
+    internal async Task SendSnapshotAsync(RequestContext exchange)
     {
-        ArchiveHealth health = nodeArchive.Health;
-        var response = new JsonObject
+        if (await cluster.TryRedirectAsync(exchange))
         {
-            ["place"] = nodeArchive.Location,
-            ["behind_seconds"] = (await FindDelayAsync(health, exchange))?.TotalSeconds,
-            ["trouble"] = health.Trouble.Length > 0 ? health.Trouble : null,
-            ["trouble_since"] = TextOf(health.Since),
-            ["retention_days"] = nodeArchive.Retention.TotalDays,
-        };
+            return;
+        }
+
+        // A follower may have another key or directory than the leader, whose uploads make up the archive.
+        if (!cluster.Group.HasLeaderRole)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                "this node is not the leader; send the request to the leader, or add ?redirect"
+            );
+        }
+
+        if (archive is null)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                "the leader has no archive; start all nodes with --archive"
+            );
+        }
+
+        try
+        {
+            ArchivedBase stored = await archive.SendBaseAsync(exchange.Aborted);
+            var response = new JsonObject
+            {
+                ["place"] = archive.Location,
+                ["index"] = stored.Last.Value,
+                ["bytes"] = stored.Bytes,
+            };
+            await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
+        }
+        catch (ArchiveException exception)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status502BadGateway,
+                $"the snapshot was not stored: {exception.Message}"
+            );
+        }
+    }
+
+    private static void Add(JsonObject response, ArchiveVerdict verdict)
+    {
+        response["state"] = verdict.Key;
+        response["why"] = verdict.Why.Length > 0 ? verdict.Why : null;
+        response["restorable"] = verdict.Entry is { } entry
+            ? new JsonObject
+            {
+                ["entry"] = entry,
+                ["since"] = TextOf(verdict.Since),
+                ["until"] = TextOf(verdict.Until),
+                ["lag_seconds"] = verdict.Lag?.TotalSeconds,
+            }
+            : null;
+    }
+
+    private static async Task AddInventoryAsync(JsonObject response, NodeArchive nodeArchive, RequestContext exchange)
+    {
         try
         {
             Inventory inventory = await nodeArchive
                 .GetInventoryAsync(exchange.Aborted)
                 .WaitAsync(exchange.Timeout, exchange.Aborted);
             response["bytes"] = inventory.Bytes;
-            response["groups"] = new JsonArray([.. inventory.Histories.Select(DescribeGroup)]);
-            response["damaged"] = new JsonArray([.. inventory.Damaged.Select(static each => (JsonNode)each.Message)]);
+            IReadOnlyList<ArchiveException> corrupt = nodeArchive.Damaged;
+            response["groups"] = new JsonArray([
+                .. inventory.Histories.Select(history =>
+                    DescribeGroup(corrupt.Aggregate(history, static (rest, each) => rest.Without(each.Object ?? "")))
+                ),
+            ]);
+            response["damaged"] = new JsonArray([
+                .. inventory
+                    .Damaged.UnionBy(corrupt, static each => each.Object, StringComparer.Ordinal)
+                    .Select(static each => (JsonNode)each.Message),
+            ]);
         }
         catch (ArchiveException exception)
         {
@@ -43,20 +124,6 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         {
             response["error"] = $"timed out listing the archive at {nodeArchive.Location}; retry with a longer timeout";
         }
-
-        return response;
-    }
-
-    // Only the leader knows how far the archive lags.
-    private async Task<TimeSpan?> FindDelayAsync(ArchiveHealth own, RequestContext exchange)
-    {
-        if (cluster.Group.HasLeaderRole)
-        {
-            return own.Behind;
-        }
-
-        IReadOnlyList<MemberReport> reports = await cluster.QueryMembersAsync(exchange.Aborted);
-        return reports.FirstOrDefault(report => report.Node == cluster.Group.Leader)?.Vitals?.ArchiveBehind;
     }
 
     private static JsonObject DescribeGroup(GroupHistory history) =>

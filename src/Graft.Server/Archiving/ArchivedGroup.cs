@@ -1,11 +1,17 @@
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Server;
 
 /// <summary>Exposes one of this node's groups to the archiver.</summary>
-internal sealed class ArchivedGroup(GraftNode node, GraftGroup group, TimeProvider time) : IArchivedGroup
+internal sealed class ArchivedGroup(
+    GraftNode node,
+    GraftGroup group,
+    Func<ReadOnlyMemory<byte>, bool> changesLibrary,
+    TimeProvider time
+) : IArchivedGroup
 {
     private static readonly TimeSpan DurablePause = TimeSpan.FromMilliseconds(20);
 
@@ -42,6 +48,15 @@ internal sealed class ArchivedGroup(GraftNode node, GraftGroup group, TimeProvid
     /// Whether this node holds the group's state and full entries. False for a witness and for a removed node.
     /// </summary>
     internal bool HasFullData => group.Members.Find(node.Id) is { IsWitness: false };
+
+    /// <summary>Whether no other member, voter or learner, holds the group's state.</summary>
+    internal bool IsOnlyCopy => group.Members.Members.ToArray().All(member => member.IsWitness || member.Id == node.Id);
+
+    public bool ChangesLibrary(in StoredEntry entry) =>
+        entry.Kind == EntryKind.Command
+        && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
+        && envelope.Form == WriteForm.Command
+        && changesLibrary(command);
 
     public Task<EntryPage> ReadAsync(LogIndex first, int bytesMax, CancellationToken cancellation) =>
         group.ReadEntriesAsync(first, bytesMax, cancellation);

@@ -1,5 +1,6 @@
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Server;
 
@@ -9,7 +10,7 @@ namespace Graft.Server;
 /// </remarks>
 internal sealed class NodeArchive : IAsyncDisposable
 {
-    private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(5);
 
     // Check early, while the operator who started the node is still watching the output.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(2);
@@ -26,6 +27,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     private readonly CancellationTokenSource _ending = new();
     private readonly SemaphoreSlim _inventoryLock = new(1);
     private ClusterArchiver? _archiver;
+    private ArchivedGroup? _group;
     private InventoryReader? _reader;
     private Inventory? _seen;
     private long _seenAt;
@@ -47,6 +49,19 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// <summary>The current archiving status.</summary>
     internal ArchiveHealth Health => Volatile.Read(ref _archiver)?.Health ?? new ArchiveHealth(TimeSpan.Zero, null, "");
 
+    /// <summary>The restore points that this node has verified, or null if there are none.</summary>
+    internal RestorableState? Restorable =>
+        Volatile.Read(ref _archiver) is { } archiver && _group!.HasFullData ? archiver.FindRestorable(_group) : null;
+
+    /// <summary>Whose uploads this node has read back.</summary>
+    internal ArchiveReadBack ReadBack => ReadBackOf(Restorable);
+
+    /// <summary>The errors for the objects that this node has found corrupt.</summary>
+    internal IReadOnlyList<ArchiveException> Damaged => Volatile.Read(ref _archiver)?.FindDamaged(_group!) ?? [];
+
+    /// <inheritdoc cref="ClusterArchiver.Repairs"/>
+    internal long Repairs => Volatile.Read(ref _archiver)?.Repairs ?? 0;
+
     /// <summary>
     /// Opens the archive for settings that have already been validated. Doesn't contact the storage yet.
     /// </summary>
@@ -67,8 +82,9 @@ internal sealed class NodeArchive : IAsyncDisposable
     internal LogIndex NeedsAbove(GroupId group) => _needed.Above(group);
 
     /// <summary>Starts archiving once the node has been created.</summary>
-    internal void Begin(GraftNode node)
+    internal void Begin(GraftNode node, Func<ReadOnlyMemory<byte>, bool> changesLibrary)
     {
+        var verified = new VerifiedObjectsFile(_settings.DataDirectory, Location, _keys.Current?.Id ?? 0);
         var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
         var location = new ArchiveLocation(_store, node.Cluster, _keys);
         var options = new ArchiverOptions
@@ -76,8 +92,11 @@ internal sealed class NodeArchive : IAsyncDisposable
             Retention = Retention,
             Refused = marker.Read(),
             OnRefused = marker.Write,
+            LoadChecks = verified.Read,
+            SaveChecks = verified.Write,
         };
-        var group = new ArchivedGroup(node, node.Group(), _time);
+        var group = new ArchivedGroup(node, node.Group(), changesLibrary, _time);
+        _group = group;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(
             ref _archiver,
@@ -85,6 +104,33 @@ internal sealed class NodeArchive : IAsyncDisposable
         );
         _watching = WatchAsync(group);
     }
+
+    /// <summary>Adds the archive's state to this node's vitals.</summary>
+    internal NodeVitals AddTo(NodeVitals vitals, GroupStatus status)
+    {
+        (ArchiveHealth health, RestorableState? point) = (Health, Restorable);
+        return vitals with
+        {
+            Archive = Location,
+            ArchiveTrouble = health.Trouble,
+            ArchiveTroubleSince = health.Since,
+            ArchiveBehind = status.Role == Role.Leader ? health.Behind : null,
+            ArchiveReadBack = ReadBackOf(point),
+            ArchiveEntry = (long?)point?.Last.Value,
+            ArchiveSince = point?.Since,
+            ArchiveUntil = point?.Until,
+
+            // The verifier notices a write up to a second late. Zero must mean that there is none.
+            ArchiveLag =
+                point?.Lag == TimeSpan.Zero && status.Commit > point.Covered
+                    ? TimeSpan.FromMilliseconds(1)
+                    : point?.Lag,
+        };
+    }
+
+    /// <inheritdoc cref="ClusterArchiver.SendBaseAsync"/>
+    internal Task<ArchivedBase> SendBaseAsync(CancellationToken cancellation) =>
+        _archiver!.SendBaseAsync(_group!, cancellation);
 
     /// <summary>Lists the restorable contents of the archive. The result is cached briefly.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
@@ -120,6 +166,12 @@ internal sealed class NodeArchive : IAsyncDisposable
         _ending.Dispose();
         _inventoryLock.Dispose();
     }
+
+    private ArchiveReadBack ReadBackOf(RestorableState? point) =>
+        point is null ? ArchiveReadBack.None
+        : !point.HasOwn || _group!.IsOnlyCopy ? ArchiveReadBack.Sufficient
+        : point.HasOthers ? ArchiveReadBack.Mixed
+        : ArchiveReadBack.Own;
 
     // Keeps the Raft log within the disk budget, and logs a message when archiving fails or recovers.
     private async Task WatchAsync(ArchivedGroup group)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Network;
 
 namespace Graft.Server;
 
@@ -159,7 +160,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             yield return new ClusterAlarm(
                 $"archive {report.Node}",
                 IsError: true,
-                $"{node.Called} can't use the archive",
+                $"{node.Called} reports that the archive is failing",
                 vitals.ArchiveTrouble
             )
             {
@@ -260,7 +261,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
         string[] archives =
         [
             .. reports
-                .Where(static report => report.Vitals?.Version.Length > 0)
+                .Where(static report => report.Vitals is { Version.Length: > 0, IsWitness: false })
                 .Select(static report => report.Vitals!.Archive)
                 .Distinct(StringComparer.Ordinal),
         ];
@@ -268,11 +269,23 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
         {
             yield return new ClusterAlarm(
                 "archives",
-                IsError: false,
+                IsError: archives.Contains("", StringComparer.Ordinal),
                 archives.Contains("", StringComparer.Ordinal)
                     ? "archiving is not configured on some nodes"
                     : $"nodes use different archives: {string.Join(", ", archives)}",
                 "only the current leader archives writes, so start all nodes with the same --archive"
+            );
+        }
+
+        var archive = ArchiveVerdict.Of([.. reports.Select(static report => report.Vitals).OfType<NodeVitals>()]);
+        if (archive.State is ArchiveState.Unverified or ArchiveState.Unverifiable)
+        {
+            yield return new ClusterAlarm(
+                "archive-unverified",
+                IsError: false,
+                "the archive is not verified yet",
+                archive.Why,
+                $"graft doctor{Here}"
             );
         }
 

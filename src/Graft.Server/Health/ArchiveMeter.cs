@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Server;
 
@@ -22,9 +23,42 @@ internal sealed class ArchiveMeter : IDisposable
         _meter.CreateObservableGauge(
             "graft.archive.failing",
             () => archive.Health.Trouble.Length > 0 ? 1 : 0,
-            description: "1 if this node has been unable to use the archive for a minute or longer, else 0."
+            description: "1 if this node can't use the archive or finds that the newest writes can't be "
+                + "restored, else 0."
+        );
+        _meter.CreateObservableGauge(
+            "graft.archive.verified",
+            () => archive.ReadBack >= ArchiveReadBack.Mixed ? 1 : 0,
+            description: "1 if this node has read back a restore point that another node uploaded, or is the only "
+                + "node with data and has read back its own, else 0."
+        );
+        _meter.CreateObservableGauge(
+            "graft.archive.restorable.lag",
+            () => Known(archive.Restorable?.Lag.TotalSeconds),
+            "s",
+            "The age of the oldest write that this node hasn't verified as restorable."
+        );
+        _meter.CreateObservableGauge(
+            "graft.archive.restorable.since",
+            () => Known(archive.Restorable?.Since?.ToUnixTimeSeconds()),
+            "s",
+            "The start of the unbroken range of restore points, in Unix time."
+        );
+        _meter.CreateObservableGauge(
+            "graft.archive.restorable.until",
+            () => Known(archive.Restorable?.Until?.ToUnixTimeSeconds()),
+            "s",
+            "The newest restore point that this node has verified, in Unix time."
+        );
+        _meter.CreateObservableCounter(
+            "graft.archive.repairs",
+            () => archive.Repairs,
+            description: "Repairs that this node started because archived objects were lost or corrupt."
         );
     }
 
     public void Dispose() => _meter.Dispose();
+
+    // Report no value while nothing is verified, because zero would read as no lag.
+    private static IEnumerable<Measurement<double>> Known(double? value) => value is { } known ? [new(known)] : [];
 }

@@ -1,4 +1,3 @@
-using Graft.Archive;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
@@ -52,7 +51,6 @@ internal sealed class NodeHealthCollector : IDisposable
     internal async ValueTask<NodeVitals> ReadAsync()
     {
         GroupStatus status = await _cluster.Group.StatusAsync();
-        ArchiveHealth? archive = _cluster.Archive?.Health;
         TransactionCounts? transactions = Database.SharedTransactions;
         (TimeSpan window, long commits, TimeSpan? median, TimeSpan? slow) = _commits.Sum();
         var vitals = new NodeVitals
@@ -79,10 +77,7 @@ internal sealed class NodeHealthCollector : IDisposable
             CertificateExpires = _cluster.Node.CertificateExpires,
             AddressConflict = _cluster.Node.AddressConflict,
             OtherCluster = _cluster.OtherCluster,
-            Archive = _cluster.Archive?.Location ?? "",
-            ArchiveTrouble = archive?.Trouble ?? "",
-            ArchiveTroubleSince = archive?.Since,
-            ArchiveBehind = status.Role == Role.Leader ? archive?.Behind : null,
+            IsWitness = status.Membership.Find(status.Node) is { IsWitness: true },
             OpenTransactions = transactions?.Open,
             OldestTransaction = transactions?.Oldest,
             TransactionBytes = transactions?.SavedBytes,
@@ -96,6 +91,7 @@ internal sealed class NodeHealthCollector : IDisposable
                     .Select(static table => $"{table.Key} {table.Value}")
             ),
         };
+        vitals = _cluster.Archive?.AddTo(vitals, status) ?? vitals;
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
     }
 

@@ -156,6 +156,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             WaitForAccounts = accounts.WaitAsync,
             WithSender = machine.WithSender,
             HasAgreed = () => machine.HasAgreed,
+            ChangesLibrary = machine.LeavesOtherLibrary,
             SharesReaders = true,
             Turns = new ExpensiveWriteScheduler(machine.TookLong, options.DefaultTimeout, TimeProvider.System),
             Parts = parts,
@@ -330,7 +331,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         first?.End();
-        _archive?.Begin(_node);
+        _archive?.Begin(_node, seams.ChangesLibrary);
 
         // By now this process has exclusive use of the directory.
         _options.DeleteUploads();

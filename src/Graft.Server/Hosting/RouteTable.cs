@@ -139,6 +139,10 @@ internal static class RouteTable
                 Post = archiveSearch.PlanUndoAsync,
                 PostReads = true,
             },
+            new Route("/api/v1/archive/snapshots", RequiredPermission.Administrator)
+            {
+                Post = new ArchiveApi(cluster, cluster.Archive).SendSnapshotAsync,
+            },
             new Route("/api/v1/settings", RequiredPermission.Administrator)
             {
                 Post = new SettingsApi(cluster, database).ChangeAsync,

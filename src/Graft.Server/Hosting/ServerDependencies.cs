@@ -28,6 +28,9 @@ internal sealed record ServerDependencies
     /// <summary>Whether the cluster has agreed on the engine configuration, as far as this node knows.</summary>
     internal Func<bool> HasAgreed { get; init; } = static () => true;
 
+    /// <summary>Whether a command switches to another SQLite library, so the archive needs a base snapshot.</summary>
+    internal Func<ReadOnlyMemory<byte>, bool> ChangesLibrary { get; init; } = static _ => false;
+
     /// <summary>Whether the state machine supports <see cref="SqlWire.QueryFrom"/>.</summary>
     internal bool SharesReaders { get; init; }
 

@@ -106,6 +106,9 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
             .FirstOrDefault(static engine => engine is not null);
     }
 
+    /// <summary>Whether an engine differs from this node's at most in rules and settings. Thread-safe.</summary>
+    internal bool HasOwnLibrary(string fingerprint) => Of(Own.Library, fingerprint) is not null;
+
     private static Engine? Kept(string path, string fingerprint)
     {
         try

@@ -175,7 +175,7 @@ public sealed class BucketStoreTests : IDisposable
 
         List<StoredObject> listed = await store.ListAllAsync("tail/", Sample.Token);
 
-        Assert.Equal(names.Select(static name => new StoredObject(name, 7)), listed);
+        Assert.Equal(names.Select(static name => (name, 7L)), listed.Select(static each => (each.Name, each.Bytes)));
         Assert.Equal(3, storage.Requests.Count);
     }
 

@@ -12,6 +12,9 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     private readonly SnapshotStore _snapshots = SnapshotStore.Open(new MemoryDisk(), Sample.Cluster, []);
     private readonly SortedDictionary<int, Member> _members = [];
 
+    private readonly Dictionary<(int Node, ArchiveKeys? Keys), IReadOnlyList<string>> _checks = [];
+    private EntryId _snapshot;
+
     internal ArchivedCluster(MemoryStore store, TimeProvider time, ulong seed, IEnumerable<StoredEntry>? copied = null)
     {
         (_store, _time, _random) = (store, time, new SeededRandom(seed));
@@ -28,7 +31,18 @@ internal sealed class ArchivedCluster : IAsyncDisposable
 
     internal LogIndex Last => new((ulong)Log.Count);
 
+    internal DateTimeOffset Now => _time.GetUtcNow();
+
     internal int Leader { get; private set; }
+
+    internal Epoch Epoch { get; set; } = Sample.Epoch;
+
+    /// <summary>The entry that switches to another SQLite library, or zero.</summary>
+    internal LogIndex LibraryChange { get; set; }
+
+    /// <summary>The problems that the members report.</summary>
+    internal string[] Troubles =>
+        [.. Members.Select(static member => member.Archiver.Health.Trouble).Where(static text => text.Length > 0)];
 
     internal ulong Term { get; private set; }
 
@@ -69,18 +83,22 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         Log.Add(StoredEntry.Born(new EntryId(new(Term), Last.Next), EntryKind.Command, payload));
     }
 
-    internal void Start(int node, LogIndex start = default)
+    internal void Start(int node, LogIndex start = default, MemoryStore? other = null, ArchiveKeys? keys = null)
     {
-        var store = new WeakStore(_store, _time, new SeededRandom(_random.NextUInt64()));
+        var store = new WeakStore(other ?? _store, _time, new SeededRandom(_random.NextUInt64()));
         var needed = new LogRetentionFloor();
         var group = new Group(this, node) { Start = start };
-        var place = new ArchiveLocation(store, Sample.Cluster, ArchiveKeys.None);
+        var place = new ArchiveLocation(store, Sample.Cluster, keys ?? ArchiveKeys.None);
         var archiver = new ClusterArchiver(
             place,
             new NodeId((ulong)node + 1),
             () => [group],
             needed,
-            new ArchiverOptions(),
+            new ArchiverOptions
+            {
+                LoadChecks = _ => _checks.GetValueOrDefault((node, keys)) ?? [],
+                SaveChecks = (_, lines) => _checks[(node, keys)] = lines,
+            },
             _time
         );
         _members.Add(node, new Member(store, needed, group, archiver));
@@ -91,6 +109,16 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         Member member = _members[node];
         _members.Remove(node);
         await member.Archiver.DisposeAsync();
+    }
+
+    /// <summary>Returns what a node without keys has saved about the objects that it verified.</summary>
+    internal IReadOnlyList<string> ChecksOf(int node) => _checks[(node, null)];
+
+    internal async Task RestartAsync(int node, MemoryStore? other = null, ArchiveKeys? keys = null)
+    {
+        LogIndex start = _members[node].Group.Start;
+        await StopAsync(node);
+        Start(node, start, other, keys);
     }
 
     /// <summary>Compacts a node's log as far as the archiver allows, as after a snapshot.</summary>
@@ -108,19 +136,24 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         }
     }
 
-    internal sealed record Member(WeakStore Store, LogRetentionFloor Needed, Group Group, ClusterArchiver Archiver);
+    internal sealed record Member(WeakStore Store, LogRetentionFloor Needed, Group Group, ClusterArchiver Archiver)
+    {
+        internal RestorableState? Restorable => Archiver.FindRestorable(Group);
+    }
 
     internal sealed class Group(ArchivedCluster cluster, int node) : IArchivedGroup
     {
         public GroupId Id => Sample.Group;
 
-        public Epoch Epoch => Sample.Epoch;
+        public Epoch Epoch => cluster.Epoch;
 
         public bool IsLeader => cluster.Leader == node;
 
         public int BaseRank => cluster._members.Keys.OrderBy(each => each == cluster.Leader).ToList().IndexOf(node);
 
         internal LogIndex Start { get; set; }
+
+        public bool ChangesLibrary(in StoredEntry entry) => entry.Id.Index == cluster.LibraryChange;
 
         public Task<EntryPage> ReadAsync(LogIndex first, int bytesMax, CancellationToken cancellation)
         {
@@ -152,8 +185,10 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         public Task<SnapshotReader?> TakeSnapshotAsync(CancellationToken cancellation)
         {
             EntryId last = cluster.Log[^1].Id;
-            using (SnapshotWriter writer = cluster._snapshots.Create(Id, new Snapshot(last, Membership.Of(1), new(1))))
+            if (last != cluster._snapshot)
             {
+                cluster._snapshot = last;
+                using SnapshotWriter writer = cluster._snapshots.Create(Id, new(last, Membership.Of(1), new(1)));
                 writer.Write(Sample.Bytes(1000, seed: 1));
                 writer.Complete();
             }

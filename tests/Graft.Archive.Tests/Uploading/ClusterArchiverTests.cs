@@ -30,15 +30,16 @@ public sealed class ClusterArchiverTests : IDisposable
 
     /// <summary>The documentation on continuous backup extrapolates these counts to a month.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public void One_write_per_second_costs_a_bounded_number_of_requests() =>
         Play(async world =>
         {
             await using var cluster = new ArchivedCluster(_store, world.Time, seed: 1);
             var requests = new Dictionary<string, int>();
-            for (int second = 0; second < 3 * 3600; second++)
+            for (int second = 0; second < 2 * 3600; second++)
             {
-                // Count only the third hour, when a steady state has been reached.
-                if (second == 2 * 3600)
+                // Count only the second hour, when a steady state has been reached.
+                if (second == 3600)
                 {
                     _store.Before = (what, _) => requests[what] = requests.GetValueOrDefault(what) + 1;
                 }
@@ -49,8 +50,10 @@ public sealed class ClusterArchiverTests : IDisposable
 
             Assert.InRange(requests["put"], 2400, 3600);
             Assert.InRange(requests["delete"], 2400, 3600);
-            Assert.InRange(requests["list"], 1, 150);
-            Assert.InRange(requests["read"], 1, 150);
+
+            // Each of the three nodes lists and probes every 20 seconds, and reads each object once.
+            Assert.InRange(requests["list"], 1080, 2000);
+            Assert.InRange(requests["read"], 1, (3 * requests["put"]) + 540 + 150);
         });
 
     [Fact]

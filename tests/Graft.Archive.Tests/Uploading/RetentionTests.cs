@@ -48,6 +48,36 @@ public sealed class RetentionTests
         Assert.Equal([Pieces[0].Object.ToString()], old);
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(365, 0)]
+    [InlineData(365, 365)]
+    [InlineData(20, 20)]
+    [InlineData(-365, -365)]
+    [InlineData(0, -365)]
+    [InlineData(0, 365)]
+    public void A_wrong_clock_expires_nothing_within_the_retention_period(int clockError, int lastDayError)
+    {
+        // Sixty days of writes with a daily base snapshot. The last day's objects carry the error.
+        int[] days = [.. Enumerable.Range(1, 60)];
+        ArchivedSegment[] pieces = [.. days.Select(day => PieceTo((ulong)day * 100, Stamp(day)))];
+        ArchivedBase[] bases = [.. days.Select(day => BaseAt((ulong)day * 100, Stamp(day)))];
+        var history = new GroupHistory(Sample.Group, Sample.Epoch, pieces, bases, []);
+
+        (DateTimeOffset since, LogIndex through) = Retention.FindCutoff(
+            history,
+            Sample.Noon.AddDays(60 + clockError),
+            TimeSpan.FromDays(30)
+        );
+        IReadOnlyList<string> old = Retention.FindOld([history], Sample.Epoch, since, through);
+
+        GroupHistory kept = old.Aggregate(history, static (rest, name) => rest.Without(name));
+        IndexRange range = Assert.Single(kept.Restorable);
+        Assert.InRange(range.First.Value, Math.Min(clockError, lastDayError) < 0 ? 1UL : 2800, 3000UL);
+
+        int Stamp(int day) => day == 60 ? day + lastDayError : day;
+    }
+
     private static GroupHistory History(SkipName[] skips) => new(Sample.Group, Sample.Epoch, Pieces, Bases, skips);
 
     private static ArchivedBase BaseAt(ulong last, int day) =>

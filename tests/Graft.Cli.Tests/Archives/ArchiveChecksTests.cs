@@ -4,16 +4,66 @@ namespace Graft.Cli.Tests;
 
 public sealed class ArchiveChecksTests
 {
+    // Each word is a node, and the first is the leader.
     [Theory]
-    [InlineData(2, "all writes are archived in /backups")]
-    [InlineData(53, "writes are archived in /backups, with a lag of 53 s")]
-    public void Doctor_reports_the_archive_lag(int behind, string expected)
+    [InlineData("sufficient", "ok    all writes are archived in /backups", "OK")]
+    [InlineData("own sufficient", "ok    all writes are archived in /backups", "OK")]
+    [InlineData("mixed mixed witness", "ok    all writes are archived in /backups", "OK")]
+    [InlineData("own lagging", "ok    writes are archived in /backups, with a lag of 53 s", "OK")]
+    [InlineData("released sufficient", "ok    writes are archived in /backups up to entry 7", "OK")]
+    [InlineData("none", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("own none none", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("own own own", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("mixed witness", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("own released", "warn  the archive in /backups is not verified yet", "OK")]
+    [InlineData(
+        "own sufficient failing",
+        "FAIL  n2 reports that the archive has been failing",
+        "CRITICAL archive-failing"
+    )]
+    [InlineData("own sufficient without", "FAIL  n2 has no archive configured", "CRITICAL archive-failing")]
+    public void Doctor_and_status_report_only_what_another_node_has_read_back(
+        string nodes,
+        string doctor,
+        string status
+    )
     {
-        var vitals = new NodeVitals { Archive = "/backups", ArchiveBehind = TimeSpan.FromSeconds(behind) };
+        NodeVitals[] vitals = [.. nodes.Split(' ').Select(VitalsOf)];
         var checks = new Checks();
 
-        ArchiveChecks.Add(checks, [("ann", new NodeReport(vitals, TimeSpan.Zero, TimeSpan.Zero))]);
+        ArchiveChecks.Add(
+            checks,
+            [.. vitals.Select(static (each, i) => ($"n{i}", new NodeReport(each, default, default)))]
+        );
+        string line = StatusText.Check(new ClusterHealth("HEALTHY", 3, 3, 2), ArchiveVerdict.Of(vitals));
 
-        Assert.Equal($"  ok    {expected}\n", checks.ToString());
+        Assert.StartsWith($"  {doctor}", checks.ToString(), StringComparison.Ordinal);
+        Assert.Equal(doctor.StartsWith("ok", StringComparison.Ordinal) ? 1 : 0, checks.Count(CheckLevel.Ok));
+        Assert.StartsWith(status, line, StringComparison.Ordinal);
+    }
+
+    private static NodeVitals VitalsOf(string kind, int position)
+    {
+        var bare = new NodeVitals { Version = "0.3.0" };
+        NodeVitals released = bare with { Archive = "/backups", ArchiveBehind = position == 0 ? TimeSpan.Zero : null };
+        NodeVitals reader = released with
+        {
+            ArchiveReadBack = ArchiveReadBack.Sufficient,
+            ArchiveEntry = 7,
+            ArchiveLag = TimeSpan.Zero,
+        };
+        NodeVitals vitals = kind switch
+        {
+            "without" => bare,
+            "witness" => bare with { IsWitness = true },
+            "released" => released,
+            "none" => released with { ArchiveReadBack = ArchiveReadBack.None },
+            "own" => reader with { ArchiveReadBack = ArchiveReadBack.Own },
+            "mixed" => reader with { ArchiveReadBack = ArchiveReadBack.Mixed },
+            "lagging" => reader with { ArchiveLag = TimeSpan.FromSeconds(53) },
+            "failing" => reader with { ArchiveTrouble = "Nothing can be restored." },
+            _ => reader,
+        };
+        return NodeVitals.TryRead(vitals.Encode())!;
     }
 }

@@ -31,6 +31,43 @@ public sealed class ArchiveVerifyTests
     }
 
     [Fact]
+    public async Task Verify_fails_if_the_newest_write_is_older_than_the_maximum_age()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync("CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT)");
+        await server.SealAsync();
+
+        await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive, "--max-age", "200h");
+        TestTerminal old = await new TestTerminal().ExpectAsync(
+            8,
+            "archive",
+            "verify",
+            server.Archive,
+            "--max-age",
+            "1ms"
+        );
+        await new TestTerminal().ExpectAsync(2, "archive", "verify", server.Archive, "--max-age", "soon");
+
+        Assert.Contains("the latest restorable write is", old.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Snapshot_exits_with_0_only_once_a_restorable_snapshot_is_stored()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync(isArchiving: true);
+        await server.WriteAsync("CREATE TABLE orders AS SELECT 'ada' AS buyer");
+
+        await new TestTerminal().ExpectAsync(0, "archive", "snapshot", "-c", server.Peer);
+        TestTerminal verified = await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive);
+        Assert.Single(Directory.GetDirectories(server.Archive, "base", SearchOption.AllDirectories));
+        Directory.Move(server.Archive, server.PathOf("unmounted"));
+        TestTerminal failed = await new TestTerminal().ExpectAsync(1, "archive", "snapshot", "-c", server.Peer);
+
+        Assert.Contains("1 table, 1 row", verified.Out, StringComparison.Ordinal);
+        Assert.Contains("the snapshot was not", failed.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Verify_fails_if_the_newest_writes_cannot_be_restored()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

@@ -39,7 +39,12 @@ internal sealed class ArchivedServer : IAsyncDisposable
 
     /// <param name="library">The node's SQLite library, or null for the bundled one.</param>
     /// <param name="compareInterval">How often the node records a digest of its state, or null for never.</param>
-    internal static async Task<ArchivedServer> StartAsync(string? library = null, TimeSpan? compareInterval = null)
+    /// <param name="isArchiving">Whether the node itself fills the archive.</param>
+    internal static async Task<ArchivedServer> StartAsync(
+        string? library = null,
+        TimeSpan? compareInterval = null,
+        bool isArchiving = false
+    )
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
         var options = new ServerOptions
@@ -47,6 +52,7 @@ internal sealed class ArchivedServer : IAsyncDisposable
             DataDirectory = Path.Combine(directory, "node"),
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = true,
+            Archive = isArchiving ? Directory.CreateDirectory(Path.Combine(directory, "archive")).FullName : null,
             SqliteLibrary = library,
             ConfigureNode = node =>
             {

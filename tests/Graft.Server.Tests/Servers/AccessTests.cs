@@ -61,6 +61,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("GET", "/api/v1/archive", null, ".nrwbta")]
     [InlineData("POST", "/api/v1/archive/search", "{}", "......a")]
     [InlineData("POST", "/api/v1/archive/undo-plan", "{}", "......a")]
+    [InlineData("POST", "/api/v1/archive/snapshots", "", "......a")]
     [InlineData("POST", "/api/v1/settings", "{}", "......a")]
     [InlineData("GET", "/api/v1/users", null, "......a")]
     [InlineData("POST", "/api/v1/users", "{}", "......a")]

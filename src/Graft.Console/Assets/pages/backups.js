@@ -8,6 +8,7 @@ import { h } from '../core/dom.js';
 import { nodeName, size } from '../core/format.js';
 import { has, live, mayChange, servingNode } from '../core/live.js';
 import { to } from '../core/router.js';
+import { archivePanel, watchArchive } from '../parts/archive.js';
 import { verdict } from '../parts/health.js';
 import { backupName, restore } from '../parts/restore.js';
 import { undoPanel } from '../parts/undo.js';
@@ -15,6 +16,7 @@ import { undoPanel } from '../parts/undo.js';
 /** @type {import('../core/page.js').Create} */
 export default function backups(page) {
   const all = page.load(signal => get('/api/v1/cluster', { signal, query: { scope: 'all' } }));
+  const archive = watchArchive(page);
   const choice = { form: 'db', isSmall: false, restored: '' };
   page.every(15000, all.reload);
 
@@ -89,6 +91,7 @@ export default function backups(page) {
             h('a', { href: to('schema') }, 'View tables'),
           ),
         !mayChange('write') && notice('info', 'You can download backups. Restoring a backup requires write access.'),
+        archivePanel(archive.data, Boolean(archive.error)),
         h(
           'div.columns',
           panel(

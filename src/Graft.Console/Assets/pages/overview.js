@@ -9,6 +9,7 @@ import { age, live, mayChange, member, onResync, servingNode, silence } from '..
 import { to } from '../core/router.js';
 import { trust } from '../frame/stamp.js';
 import { alarmList, furtherAlarms } from '../parts/alarms.js';
+import { archiveFacts, isArchiving, watchArchive } from '../parts/archive.js';
 import { spark, withUnit } from '../parts/chart.js';
 import { roleOf, stateOf, verdict } from '../parts/health.js';
 import { lanes, reigns } from '../parts/lanes.js';
@@ -44,6 +45,7 @@ export default function overview(page) {
   const history = page.load(signal => get('/api/v1/metrics/history', { signal }));
   page.onLeave(onResync(timeline.reload));
   const schema = page.load(signal => get('/api/v1/schema', { signal }));
+  const archive = watchArchive(page);
   let reign = '';
 
   // Memoize the parts that change less often than the rest.
@@ -83,6 +85,7 @@ export default function overview(page) {
         alarmList(furtherAlarms(cluster.alarms ?? [])),
         schema.data?.tables.length === 0 && mayChange('write') && firstSteps(),
         panel('Members', h('div.members-room', ring(looks), membersTable(cluster))),
+        isArchiving(archive.data) && panel('Continuous backup', archiveFacts(archive.data, Boolean(archive.error))),
         now(live.metric, history.data, nodeName(servingNode())),
         led(timeline.data, looks, Math.floor(Date.now() / 10000)),
       ];

@@ -1,0 +1,149 @@
+using Graft.Consensus;
+using Graft.Storage;
+
+namespace Graft.Archive;
+
+/// <summary>Uploads a group's base snapshots, one at a time. Thread-safe.</summary>
+internal sealed class BaseSender(
+    ArchiveLocation archive,
+    IArchivedGroup group,
+    NodeId node,
+    TimeProvider time,
+    Uptime clock
+)
+{
+    // Little is lost by abandoning an upload that hasn't stored a part yet.
+    private const int TriesWithoutProgress = 3;
+
+    private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(200);
+
+    private int _isBusy;
+
+    /// <summary>The failures of automatic uploads.</summary>
+    internal FailureTracker Failures { get; } = new();
+
+    internal RepairBackoff Backoff { get; } = new(clock);
+
+    /// <summary>Whether a node uploaded a base snapshot. The upload ID starts with a hash of the node's ID.</summary>
+    internal static bool IsFrom(BaseName name, NodeId node) => name.Upload >> 32 == HashOf(node);
+
+    /// <summary>Uploads a base snapshot, unless an upload is in progress or the last one was too recent.</summary>
+    /// <returns>Whether a snapshot was uploaded. Errors are recorded in <see cref="Failures"/>.</returns>
+    internal async Task<bool> TrySendAsync(CancellationToken cancellation)
+    {
+        if (!Backoff.IsDue || Interlocked.Exchange(ref _isBusy, 1) == 1)
+        {
+            return false;
+        }
+
+        TimeSpan begun = clock.Now;
+        try
+        {
+            return await SendAsync(isRequested: false, cancellation) is not null;
+        }
+        catch (Exception failure)
+            when (failure is ArchiveException or SnapshotException or DiskException or NotSupportedException)
+        {
+            Fail(failure);
+            return false;
+        }
+        finally
+        {
+            Backoff.Record(clock.Now - begun);
+            Volatile.Write(ref _isBusy, 0);
+        }
+    }
+
+    /// <summary>Uploads a base snapshot with all writes committed so far, and reads the snapshot back.</summary>
+    /// <exception cref="ArchiveException">The snapshot wasn't stored.</exception>
+    internal async Task<ArchivedBase> SendNowAsync(CancellationToken cancellation)
+    {
+        while (Interlocked.Exchange(ref _isBusy, 1) == 1)
+        {
+            await Task.Delay(BusyPause, time, cancellation);
+        }
+
+        try
+        {
+            ArchivedBase sent = await SendAsync(isRequested: true, cancellation)
+                ?? throw new ArchiveException(ArchiveError.Failed, "This node has no state to take a snapshot of.");
+            using BaseDownload download = sent.Open(archive.Store, archive.Keys);
+            byte[] buffer = new byte[16 * 1024];
+            while (await download.ReadAsync(buffer, cancellation) > 0) { }
+
+            return sent;
+        }
+        finally
+        {
+            Volatile.Write(ref _isBusy, 0);
+        }
+    }
+
+    private static ulong HashOf(NodeId node) => (node.Value ^ (node.Value >> 32)) & uint.MaxValue;
+
+    private void Fail(Exception failure) =>
+        Failures.Fail($"A base snapshot could not be uploaded: {failure.Message}", time.GetUtcNow());
+
+    private async Task<ArchivedBase?> SendAsync(bool isRequested, CancellationToken cancellation)
+    {
+        // Wait until every committed entry is applied, such as a switch to another SQLite library.
+        await group.ConfirmAsync(cancellation);
+        Epoch epoch = group.Epoch;
+        using SnapshotReader? snapshot = await group.TakeSnapshotAsync(cancellation);
+        if (snapshot is null)
+        {
+            return null;
+        }
+
+        EntryId last = snapshot.Snapshot.Last;
+        var name = BaseName.Create(
+            archive.Cluster,
+            group.Id,
+            epoch,
+            last,
+            await FindTimeAsync(last.Index, cancellation)
+        );
+        name = name with { Upload = (HashOf(node) << 32) | (name.Upload & uint.MaxValue) };
+        var upload = new BaseUpload(archive.Store, name, archive.Keys, snapshot);
+        int parts = 0;
+        for (int failures = 0; !upload.IsComplete; )
+        {
+            try
+            {
+                await upload.SendNextAsync(cancellation);
+                Failures.Succeed();
+                (failures, parts) = (0, parts + 1);
+            }
+            catch (ArchiveException failure)
+                when (++failures < (isRequested || parts == 0 ? TriesWithoutProgress : Pauses.Tries))
+            {
+                if (!isRequested)
+                {
+                    Fail(failure);
+                }
+
+                await Task.Delay(Pauses.After(failures), time, cancellation);
+            }
+        }
+
+        return new(name, parts, snapshot.FileBytes, upload.Stored);
+    }
+
+    // Returns the timestamp of a base snapshot that ends at the given entry. Overestimating is safe: the base snapshot
+    // is then used only for later restore points.
+    private async Task<DateTimeOffset> FindTimeAsync(LogIndex last, CancellationToken cancellation)
+    {
+        const ulong Searched = 100;
+        LogIndex first = last.Value > Searched ? new(last.Value - Searched) : new(1);
+        first = LogIndex.Max(first, (await group.FindStartAsync(cancellation)).Next);
+        EntryPage page = await group.ReadAsync(first, 1 << 20, cancellation);
+        bool isWhole = page.Entries.Count > 0 && page.Entries[^1].Id.Index >= last;
+        return (
+            isWhole
+                ? page
+                    .Entries.Where(entry => entry.Id.Index <= last)
+                    .Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload))
+                : null
+        ) ?? time.GetUtcNow();
+    }
+}

@@ -1,0 +1,90 @@
+using Graft.Consensus;
+
+namespace Graft.Archive;
+
+/// <summary>
+/// A listing of one group's objects in one epoch, and of the tails. A partial listing starts at the <i>chain</i>: the
+/// base snapshot and the log objects that restore the newest point. Its cost is independent of the older history.
+/// </summary>
+internal sealed class ChainListing
+{
+    private const int PageObjects = 1000;
+
+    // A leader seals its tails after an hour, so older ones remain only where the store forbids deletion.
+    private const int TailsMax = 8192;
+
+    private readonly Dictionary<string, StoredObject> _byName = new(StringComparer.Ordinal);
+
+    private ChainListing(List<StoredObject> permanent, List<StoredObject> tails, bool isFull)
+    {
+        (Permanent, Tails, IsFull) = (permanent, [.. tails.TakeLast(TailsMax)], isFull);
+        Count = permanent.Count + tails.Count;
+        foreach (StoredObject each in Permanent.Concat(Tails))
+        {
+            _byName[each.Name] = each;
+        }
+    }
+
+    /// <summary>The base snapshot parts, sealed segments and skip markers, in name order.</summary>
+    internal IReadOnlyList<StoredObject> Permanent { get; }
+
+    /// <summary>The newest tails, oldest first.</summary>
+    internal IReadOnlyList<StoredObject> Tails { get; }
+
+    internal bool IsFull { get; }
+
+    /// <summary>The number of objects that the store returned.</summary>
+    internal int Count { get; }
+
+    /// <param name="archive">The archive.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="epoch">The cluster's epoch.</param>
+    /// <param name="start">Where the chain starts, or null for a full listing.</param>
+    /// <param name="cancellation">Cancels the listing.</param>
+    /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
+    internal static async Task<ChainListing> ReadAsync(
+        ArchiveLocation archive,
+        GroupId group,
+        Epoch epoch,
+        ChainStart? start,
+        CancellationToken cancellation
+    )
+    {
+        // Tails come first. A tail is deleted only after being sealed, so the second listing has its entries.
+        IArchiveStore store = archive.Store;
+        List<StoredObject> tails = await store.ListAllAsync(
+            ObjectName.OfTails(archive.Cluster),
+            cancellation,
+            start?.TailsAfter ?? ""
+        );
+        string prefix = $"{ObjectName.OfGroup(archive.Cluster, group)}{NameText.Of(epoch.Value)}/";
+        if (start is null || start.ObjectsInAll < PageObjects)
+        {
+            return new(await store.ListAllAsync(prefix, cancellation), tails, isFull: start is null);
+        }
+
+        // Names sort as base, log, skip. The second listing therefore includes the skip markers.
+        string bases = $"{prefix}{NameText.Base}/";
+        return new(
+            [
+                .. await store.ListAllAsync(bases, cancellation, $"{bases}{NameText.Of(start.Base.Value)}"),
+                .. await store.ListAllAsync(
+                    prefix,
+                    cancellation,
+                    $"{prefix}{NameText.Log}/{NameText.Of(start.Log.Value)}"
+                ),
+            ],
+            tails,
+            isFull: false
+        );
+    }
+
+    internal StoredObject? Find(string name) => _byName.TryGetValue(name, out StoredObject found) ? found : null;
+}
+
+/// <summary>Where a partial <see cref="ChainListing"/> starts.</summary>
+/// <param name="Base">The last entry of the chain's base snapshot, or zero if there is none.</param>
+/// <param name="Log">The first entry of the chain's first sealed segment, or a lower index.</param>
+/// <param name="TailsAfter">A name that sorts before the chain's tails.</param>
+/// <param name="ObjectsInAll">The number of permanent objects in the last full listing.</param>
+internal sealed record ChainStart(LogIndex Base, LogIndex Log, string TailsAfter, int ObjectsInAll);

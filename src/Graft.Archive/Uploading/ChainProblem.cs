@@ -1,0 +1,145 @@
+using Graft.Consensus;
+
+namespace Graft.Archive;
+
+/// <summary>The reason why the newest writes can't be restored.</summary>
+/// <param name="Kind">The category, which determines the repair.</param>
+/// <param name="Why">A description of the problem and the remedy.</param>
+internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
+{
+    /// <summary>The skip markers that are missing or unreadable.</summary>
+    internal IReadOnlyList<SkipName> Markers { get; init; } = [];
+
+    /// <summary>The corrupt tails that make a restore fail although other objects contain all writes.</summary>
+    internal IReadOnlyList<string> ObsoleteTails { get; init; } = [];
+
+    /// <summary>How long verification has kept finding a problem.</summary>
+    internal TimeSpan Duration { get; init; }
+
+    /// <summary>Finds a reason why a complete chain can't be restored with the current key and library.</summary>
+    internal static ChainProblem? FindIn(RestoreChain chain, ChainListing listing, CheckedObjects checks, ClusterId id)
+    {
+        CheckedObject[] read = [.. chain.Data.Select(checks.Find).OfType<CheckedObject>()];
+        SkipName[] markers =
+        [
+            .. read.SelectMany(static each => each.Skipped)
+                .Select(index => new SkipName(id, chain.History.Group, chain.History.Epoch, index))
+                .Where(name => listing.Find(name.ToString()) is null)
+                .Concat(
+                    listing
+                        .Permanent.Where(each => checks.Find(each.Name) is { Error: not null })
+                        .Select(static each => ObjectName.Parse(each.Name))
+                        .OfType<SkipName>()
+                ),
+        ];
+        ChainProblem? problem =
+            Array.Find(read, static each => each.HasOtherKey) is { } locked
+                ? new(ChainProblemKind.Outdated, OfKey(locked))
+            : read.Any(each => each.LibraryChange > chain.BaseLast)
+                ? new(
+                    ChainProblemKind.Outdated,
+                    "The cluster has switched to another SQLite library, and the archive has no base snapshot from "
+                        + "after the switch yet. The leader uploads one automatically."
+                )
+            : markers is [var marker, ..]
+                ? new(
+                    ChainProblemKind.Lost,
+                    $"The skip marker {marker} is missing or unreadable. The leader writes it again automatically."
+                )
+            : null;
+        return problem is null ? null : problem with { Markers = markers };
+    }
+
+    /// <summary>Finds an unusable object that makes a restore assume that the newest writes are missing.</summary>
+    /// <param name="chain">The chain.</param>
+    /// <param name="listing">The listing.</param>
+    /// <param name="checks">The objects that were read.</param>
+    /// <param name="complete">The commit index if the chain contains all committed writes, or else null.</param>
+    /// <param name="now">The current time.</param>
+    internal static ChainProblem? FindObstacle(
+        RestoreChain chain,
+        ChainListing listing,
+        CheckedObjects checks,
+        LogIndex? complete,
+        DateTimeOffset now
+    )
+    {
+        // A restore can read which entries an unencrypted tail contains.
+        ArchiveException[] tails =
+        [
+            .. listing
+                .Tails.Select(each => checks.Find(each.Name)?.Error)
+                .OfType<ArchiveException>()
+                .Where(static each =>
+                    each is { Error: not ArchiveError.NotFound, Mismatch: not KeyMismatch.Unencrypted }
+                ),
+        ];
+        var seen = new GroupListing(
+            [chain.History],
+            tails,
+            [.. chain.Unfinished.Where(each => each.Last.Index <= complete)]
+        );
+        if (chain.Range is null || seen.FindLaterWrites(now) is not { } obstacle)
+        {
+            return null;
+        }
+
+        return obstacle is { Error: ArchiveError.WrongKey, Object: { } name } && checks.Find(name) is { } locked
+            ? new(ChainProblemKind.Outdated, OfKey(locked))
+            : new(ChainProblemKind.Gap, $"A restore of the newest point would fail. {obstacle.Message}")
+            {
+                ObsoleteTails =
+                    complete is not null && obstacle is { Error: ArchiveError.Damaged, Object: { } tail } ? [tail] : [],
+            };
+    }
+
+    /// <summary>Describes why the chain ends before a committed write.</summary>
+    internal static ChainProblem OfMissing(
+        ChainProblemKind kind,
+        RestoreChain chain,
+        ChainListing listing,
+        CheckedObjects checks,
+        string location
+    )
+    {
+        string state = chain.Range is null
+            ? $"Nothing can be restored from {location}."
+            : $"Writes after entry {chain.Last.Value} can't be restored from {location}.";
+        CheckedObject[] unreadable =
+        [
+            .. listing
+                .Permanent.Concat(listing.Tails)
+                .Select(each => checks.Find(each.Name))
+                .OfType<CheckedObject>()
+                .Where(static each => each.Error is not null),
+        ];
+        string cause =
+            unreadable is [.., { HasOtherKey: true } locked] ? OfKey(locked)
+            : unreadable is [.., var damaged] ? $"{damaged.Error!.Message} The leader repairs this automatically."
+            : chain.IsBroken
+                ? "A base snapshot or a part of the log is missing. The leader uploads a new snapshot automatically."
+            : "This node doesn't find the leader's uploads there. Check that all nodes use the same shared directory "
+                + "or bucket, and that nothing deletes or discards objects.";
+        return new(kind, $"{state} {cause}");
+    }
+
+    private static string OfKey(CheckedObject locked) =>
+        $"{locked.Listed.Name} doesn't match this node's current encryption key. Start all nodes with the same "
+        + "--archive-key. After a key change, the leader uploads a new base snapshot automatically.";
+}
+
+/// <summary>The categories of <see cref="ChainProblem"/>.</summary>
+internal enum ChainProblemKind
+{
+    /// <summary>Committed writes haven't arrived. Their upload may still be in progress.</summary>
+    Late,
+
+    /// <summary>Later entries have arrived, but a base snapshot or earlier entries haven't.</summary>
+    Gap,
+
+    /// <summary>Objects that were verified are now missing or corrupt.</summary>
+    Lost,
+
+    /// <summary>The chain needs a previous key or SQLite library. Only a new base snapshot helps.</summary>
+    Outdated,
+}

@@ -1,0 +1,124 @@
+using Graft.Consensus;
+
+namespace Graft.Archive;
+
+/// <summary>This node's verification, repair and maintenance of one group's archive in one epoch.</summary>
+/// <remarks>
+/// Only the leader repairs, because the leader's storage and key define the archive. A follower that filled its own
+/// separate directory would hide the misconfiguration.
+/// </remarks>
+internal sealed class GroupUpkeep
+{
+    // Uploading the log again is cheaper than a base snapshot and keeps all restore points, so that is tried first.
+    private static readonly TimeSpan ResendTime = TimeSpan.FromSeconds(8);
+
+    // A store that loses each upload soon after its verification must not reset the backoff.
+    private static readonly TimeSpan StableTime = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan BaseGracePeriod = TimeSpan.FromSeconds(30);
+
+    private readonly ArchiveLocation _archive;
+    private readonly TimeProvider _time;
+    private readonly RepairBackoff _resends;
+    private volatile bool _mustResend;
+    private ChainProblem? _handled;
+
+    internal GroupUpkeep(
+        ArchiveLocation archive,
+        IArchivedGroup group,
+        NodeId node,
+        LogRetentionFloor retentionFloor,
+        ArchiverOptions options,
+        TimeProvider time
+    )
+    {
+        var clock = new Uptime(time);
+        (_archive, _time, _resends) = (archive, time, new(clock));
+        Verifier = new(archive, group, node, options, clock);
+        Bases = new(archive, group, node, time, clock);
+        Maintenance = new(archive, group, retentionFloor, Verifier, Bases, options.Retention, time);
+    }
+
+    internal GroupVerifier Verifier { get; }
+
+    internal BaseSender Bases { get; }
+
+    internal ArchiveMaintenance Maintenance { get; }
+
+    /// <summary>Whether the leader must upload all entries after the last sealed segment again.</summary>
+    internal bool MustResend
+    {
+        get => _mustResend;
+        set => _mustResend = value;
+    }
+
+    /// <summary>The problem to alert on, and when it began.</summary>
+    internal (DateTimeOffset Since, string Why)? Trouble =>
+        (Verifier.Trouble, Bases.Failures.Now) switch
+        {
+            ({ } found, { } failure) => (found.Since, $"{found.Why} {failure.Why}"),
+            (null, { } failure) when _time.GetUtcNow() - failure.Since >= BaseGracePeriod => (
+                failure.Since,
+                failure.Why
+            ),
+            (var found, _) => found,
+        };
+
+    /// <summary>Repairs the problem that verification found, if any. Call about once a second.</summary>
+    /// <param name="mayRepair">Whether this node is the leader.</param>
+    /// <param name="isUploading">Whether entries are waiting to be uploaded.</param>
+    /// <param name="onLoss">Called when the repair of lost or corrupt objects starts.</param>
+    /// <param name="cancellation">Cancels the repair.</param>
+    internal async Task RepairAsync(bool mayRepair, bool isUploading, Action onLoss, CancellationToken cancellation)
+    {
+        if (Verifier.Problem is not { } problem)
+        {
+            if (!Maintenance.IsBaseDue)
+            {
+                Bases.Failures.Succeed();
+                if (Verifier.HealthyFor >= StableTime)
+                {
+                    Bases.Backoff.Reset();
+                    _resends.Reset();
+                }
+            }
+
+            return;
+        }
+
+        if (!mayRepair || (isUploading && problem.Kind == ChainProblemKind.Late))
+        {
+            return;
+        }
+
+        // Once per round of verification, because the store may forbid deletion.
+        if (!ReferenceEquals(problem, _handled))
+        {
+            _handled = problem;
+            foreach (string tail in problem.ObsoleteTails)
+            {
+                await _archive.DeleteAsync(tail, cancellation);
+            }
+        }
+
+        if (_resends.IsDue)
+        {
+            _resends.Record(TimeSpan.Zero);
+            MustResend = true;
+            if (problem.Kind == ChainProblemKind.Lost)
+            {
+                onLoss();
+            }
+
+            foreach (SkipName marker in problem.Markers)
+            {
+                await _archive.DeleteAsync(marker.ToString(), cancellation);
+                await SkipMark.WriteAsync(_archive.Store, marker, _archive.Keys, cancellation);
+            }
+        }
+
+        if ((problem.Kind == ChainProblemKind.Outdated || problem.Duration >= ResendTime) && !Verifier.SeesUpload)
+        {
+            await Bases.TrySendAsync(cancellation);
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using System.Globalization;
+using System.Text.Json;
+using Graft.Network;
+
+namespace Graft.Cli;
+
+/// <summary>Formats the state of a cluster's archive.</summary>
+internal static class ArchiveText
+{
+    /// <summary>Formats the state as a line. Empty if the cluster has no archive.</summary>
+    internal static string Line(ArchiveVerdict archive) =>
+        archive.State switch
+        {
+            ArchiveState.Off => "",
+            ArchiveState.Verified => $"archive {Range(archive)}   archive lag {Lag(archive)}\n",
+            ArchiveState.Failing when archive.Entry is not null => $"archive FAILING   {Range(archive)}\n",
+            ArchiveState.Failing => "archive FAILING   no verified restore point\n",
+            _ => "archive not verified yet\n",
+        };
+
+    internal static string Range(ArchiveVerdict archive) =>
+        archive is { Since: { } since, Until: { } until }
+            ? $"restorable from {Time(since)} to {Time(until)}"
+            : $"restorable up to entry {Words.Number(archive.Entry ?? 0)}";
+
+    internal static void WriteJson(Utf8JsonWriter json, ArchiveVerdict archive)
+    {
+        if (archive.State == ArchiveState.Off)
+        {
+            return;
+        }
+
+        json.WriteString("archiveState", archive.Key);
+        if (archive.Entry is not { } entry)
+        {
+            json.WriteNull("archiveRestorable");
+            return;
+        }
+
+        json.WriteStartObject("archiveRestorable");
+        json.WriteNumber("entry", entry);
+        json.WriteString("since", archive.Since?.UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
+        json.WriteString("until", archive.Until?.UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
+        if (archive.Lag is { } lag)
+        {
+            json.WriteNumber("lagSeconds", Math.Round(lag.TotalSeconds, 3));
+        }
+        else
+        {
+            json.WriteNull("lagSeconds");
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static string Lag(ArchiveVerdict archive) => archive.Lag is { } lag ? Durations.Format(lag) : "unknown";
+
+    private static string Time(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+}

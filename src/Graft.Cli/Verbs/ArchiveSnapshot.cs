@@ -1,0 +1,63 @@
+using System.Text.Json;
+using Graft.Network;
+
+namespace Graft.Cli;
+
+/// <summary><c>graft archive snapshot</c>: makes the leader upload a base snapshot now.</summary>
+internal static class ArchiveSnapshot
+{
+    internal static GraftVerb Build(VerbBuilder verbs) =>
+        verbs.With(
+            new GraftVerb("snapshot", "Upload a base snapshot to the cluster's archive now")
+            {
+                Examples = ["graft archive snapshot", "graft archive snapshot -c 10.0.0.1:8080"],
+                Remarks =
+                [
+                    "The leader takes a snapshot that includes all committed writes, uploads it, and",
+                    "reads it back. The exit code is 0 only once the snapshot is stored.",
+                ],
+            },
+            async (run, cancellation) =>
+            {
+                MembersView view = await new Connection(run).CallAsync(
+                    CallKind.Read,
+                    (client, cancel) => client.Roster.ListAsync(default, cancel),
+                    cancellation
+                );
+                using var http = new NodeHttp(
+                    run,
+                    view.Find(view.Leader) is { Address.Length: > 0 } leader
+                        ? [NodeAddress.Parse(leader.Address), .. run.Seeds.Addresses]
+                        : run.Seeds.Addresses
+                );
+                string body;
+                await using (WaitNotice.Begin(run, "waiting for the upload"))
+                {
+                    using HttpResponseMessage response = await http.SendAsync(
+                        HttpMethod.Post,
+                        "api/v1/archive/snapshots",
+                        null,
+                        cancellation
+                    );
+                    body = await response.Content.ReadAsStringAsync(cancellation);
+                }
+
+                using var stored = JsonDocument.Parse(body);
+                string place = stored.RootElement.GetProperty("place").GetString()!;
+                ulong index = stored.RootElement.GetProperty("index").GetUInt64();
+                long bytes = stored.RootElement.GetProperty("bytes").GetInt64();
+                await run.Terminal.Out.WriteAsync(
+                    run.IsJson ? JsonText.OfKind("ArchiveSnapshot", json =>
+                        {
+                            json.WriteString("place", place);
+                            json.WriteNumber("entry", index);
+                            json.WriteNumber("bytes", bytes);
+                        })
+                    : run.IsQuiet ? ""
+                    : $"stored a snapshot at entry {Words.Number(index)} in {PlainText.Of(place)} "
+                        + $"({Words.Bytes(bytes)})\n"
+                );
+                return 0;
+            }
+        );
+}
