@@ -145,7 +145,8 @@ public sealed partial class SqliteDatabase
     /// Runs the background loop for rolling engine upgrades. A node that was started with a different engine than the
     /// cluster uses announces that engine, and the cluster switches once all members have been started with it. Until
     /// then the node keeps using the agreed engine. A server must run this loop on every node, or a new SQLite version
-    /// never takes over.
+    /// never takes over. The loop also repairs inconsistent indexes, and compacts the log after a <c>VACUUM</c> on a
+    /// nearly full disk.
     /// </summary>
     /// <param name="cancellation">Stops the loop without throwing.</param>
     public async Task KeepAgreedAsync(CancellationToken cancellation)
@@ -196,7 +197,8 @@ public sealed partial class SqliteDatabase
         }
         catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {
-            // The next query that hits an inconsistent index triggers another attempt.
+            // A later query that hits an inconsistent index triggers another attempt, once the last integrity check is
+            // ten minutes old.
         }
     }
 

@@ -15,7 +15,7 @@ public sealed partial class SqliteDatabase
 
     /// <summary>
     /// Executes a request exactly once. Unlike <see cref="ExecuteAsync"/>, this retries after a lost response until the
-    /// outcome is known.
+    /// outcome is known or the timeout expires.
     /// </summary>
     /// <param name="request">The statements to execute.</param>
     /// <param name="timeout">The timeout for the whole call, including retries. Zero means 10 seconds.</param>

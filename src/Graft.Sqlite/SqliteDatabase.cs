@@ -21,7 +21,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     private static readonly TimeSpan OfferInterval = TimeSpan.FromSeconds(1);
 
     // An unchanged engine proposal is repeated after one hour. A rejected proposal may succeed later, but each attempt
-    // copies the database. Also, a halted node never sees that its proposal was accepted.
+    // may copy the database. Also, a halted node never sees that its proposal was accepted.
     private const int PausesUntilRepeated = 3600;
 
     // How long a query may wait for a reader, since all readers may be busy with long queries.
@@ -161,7 +161,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// </remarks>
     /// <param name="sql">
     /// The script in UTF-8, positioned at the start. The stream is read twice and must be seekable. Each statement may
-    /// be up to 64 MiB (1 MiB under SQL rules 1).
+    /// be up to 64 MiB (1 MiB under SQL rule set 1).
     /// </param>
     /// <param name="stepBudget">The step budget, as in <see cref="SqlRequest.StepBudget"/>.</param>
     /// <param name="lifetime">The time limit for the whole upload. At most one week.</param>
@@ -309,8 +309,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     }
 
     /// <summary>
-    /// Runs read-only statements and streams the result. Rows are read as they are consumed, so a large result is never
-    /// held in memory in full.
+    /// Runs read-only statements and streams the result, so that a large result need not fit in memory. If the consumer
+    /// is slow, unconsumed rows are spilled to disk.
     /// </summary>
     /// <param name="query">The statements to run.</param>
     /// <param name="consistency">The read consistency. The default is linearizable.</param>

@@ -18,8 +18,8 @@ public sealed record SqliteOptions
     public string? Library { get; init; }
 
     /// <summary>
-    /// Gets whether a new cluster enforces foreign keys. If this is not set, the node uses the value that its cluster
-    /// was bootstrapped with. A different value takes effect once all members have been started with it.
+    /// Gets whether a new cluster enforces foreign keys. The default is true. If this is not set, the node uses the
+    /// value that its cluster has agreed on. A different value takes effect once all members have been started with it.
     /// </summary>
     public bool ForeignKeys
     {
@@ -45,7 +45,8 @@ public sealed record SqliteOptions
 
     /// <summary>
     /// Gets the total size in bytes of the temporary files that queries may use, for example for sorting. Must be
-    /// positive. One client's queries may use at most half, and 48 MiB of the disk is always left free.
+    /// positive. One client's queries may use at most half. Temporary files also leave 48 MiB of the disk free, or a
+    /// tenth of the disk if that is less.
     /// </summary>
     public long TemporaryBytesMax { get; init; } = 4L << 30;
 

@@ -328,7 +328,8 @@ public sealed partial class SqliteStateMachine
             Times = state.Factory.Times,
         };
 
-    // In a simulation, nothing runs concurrently with the writer.
+    // Prepares an uploaded database in the background, except in a simulation, where nothing runs concurrently with the
+    // writer.
     private void PrepareLoad()
     {
         if (!_options.Inline)

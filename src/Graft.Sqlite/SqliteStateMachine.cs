@@ -159,8 +159,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     internal bool TakeSpaceFreed() => Interlocked.Exchange(ref _hasFreedSpace, false);
 
     /// <summary>
-    /// Returns statistics for the 500 most expensive statements on this node since startup, grouped by SQL text with
-    /// values removed. The statements of an interactive transaction are counted at commit.
+    /// Returns statistics for up to 500 of the most expensive statements on this node since startup or
+    /// <see cref="ForgetStatementCosts"/>, grouped by SQL text with values removed. The statements of an interactive
+    /// transaction are counted at commit.
     /// </summary>
     public IReadOnlyList<SqlStatementCost> ReadStatementCosts() => _queries.Times.Read();
 
@@ -386,7 +387,10 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             : await _queries.RunAsync(SqlQueryCodec.ForReader(query, asker), cancellation);
     }
 
-    /// <summary>Runs a query from this process. The group calls this instead of <see cref="QueryAsync"/>.</summary>
+    /// <summary>
+    /// Runs a query from this process. <see cref="SqliteDatabase"/> calls this instead of <see cref="QueryAsync"/>, so
+    /// that the query need not be serialized.
+    /// </summary>
     /// <inheritdoc cref="QueryService.RunAsync(ReaderQuery, CancellationToken)" path="/exception"/>
     internal async ValueTask<SqlAnswer> QueryLocalAsync(ReaderQuery query, CancellationToken cancellation) =>
         SqlAnswerCodec.Decode(await _queries.RunAsync(query, cancellation));
@@ -400,13 +404,14 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     ) => _queries.DescribeAsync(sql, asker, user, cancellation);
 
     /// <summary>
-    /// Runs a query and streams its result in chunks as SQLite produces it, at the pace of the consumer.
+    /// Runs a query and streams its result in chunks as SQLite produces it. If the consumer is slow, unconsumed chunks
+    /// are spilled to disk.
     /// </summary>
     /// <remarks>
     /// Each chunk is a complete result object. If a chunk ends partway through a statement's rows, the next one starts
     /// with a <see cref="SqlRows"/> that continues them. A statement's error may therefore follow rows that were
     /// already delivered. Limits apply to all chunks combined, and the last chunk carries the error if one is reached.
-    /// The snapshot is held until the last chunk is consumed or the query times out.
+    /// The snapshot is held until the last chunk has been produced or the query is stopped.
     /// </remarks>
     /// <param name="query">The statements to run.</param>
     /// <param name="cancellation">Cancels the query.</param>

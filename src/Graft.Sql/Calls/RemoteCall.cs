@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 /// A call from a client to the node that holds the client's open transaction or the rest of a large result.
 /// </summary>
 /// <param name="Kind">The operation.</param>
-/// <param name="Node">The node that holds the transaction, or zero to begin one.</param>
-/// <param name="Id">The transaction's id on that node.</param>
+/// <param name="Node">The node that holds the transaction or result, or zero in a call that begins one.</param>
+/// <param name="Id">The id of the transaction or result on that node.</param>
 /// <param name="Number">The call's sequence number, so that a duplicate runs only once.</param>
 /// <param name="Body">The operation's payload.</param>
 internal readonly record struct RemoteCall(

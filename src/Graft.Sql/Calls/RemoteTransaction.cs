@@ -69,7 +69,8 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
         else if (encoded.Length > answerBytesMax)
         {
-            // The node applies only its own limit, because released clients send a limit that they don't mean.
+            // Enforce the caller's limit here. The node applies only its own limit, because released clients send a
+            // limit that isn't meant to be enforced.
             IsOpen = false;
             WhyBroken = new SqlFailure(
                 SqlFailure.OfRequest,

@@ -153,7 +153,9 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// The commit may or may not take effect. Use <c>GraftGroup.ResolveAsync</c> to find out.
     /// </exception>
     /// <exception cref="NotSupportedException">The transaction is remote, and the options name a session.</exception>
-    /// <exception cref="OperationCanceledException">The wait was canceled, and the outcome is unknown.</exception>
+    /// <exception cref="OperationCanceledException">
+    /// The wait was canceled. If the commit was already submitted, its outcome is unknown.
+    /// </exception>
     public async ValueTask<LogIndex> CommitAsync(
         WriteOptions options = default,
         CancellationToken cancellation = default

@@ -15,8 +15,8 @@ public sealed record SqlTransactionOptions
     internal CommandSender? Sender { get; init; }
 
     /// <summary>
-    /// The user and address that the transaction counts against. Neither may hold more than half of a node's open
-    /// transactions. Grants no permissions. Null for the process's own transactions.
+    /// The user and address that the transaction counts against. One user at one address may use at most half of a
+    /// node's limit on open transactions. Grants no permissions. Null for the process's own transactions.
     /// </summary>
     public (string User, string Address)? Asker { get; init; }
 

@@ -1,6 +1,9 @@
 namespace Graft.Sqlite;
 
-/// <summary>Thrown when a transaction wasn't committed or has already ended. The transaction had no effect.</summary>
+/// <summary>
+/// Thrown when a transaction can't begin, rejects a request or a commit, or has already ended. The rejected operation
+/// had no effect. <see cref="SqlTransaction.IsOpen"/> indicates whether the transaction is still open.
+/// </summary>
 public class TransactionRefusedException : RejectedException
 {
     /// <summary>Creates the exception.</summary>

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>The rowids assigned during one call, in order of assignment.</summary>
+/// <summary>The rowids assigned during one call of an interactive transaction, in order of assignment.</summary>
 internal sealed class IdList
 {
     private readonly List<IdRun> _runs = [];

@@ -6,8 +6,9 @@ namespace Graft.Sqlite;
 internal static class SqlCommandCodec
 {
     /// <summary>
-    /// Begins the error for an unknown command kind. The text is a replicated result of the frozen rule sets, whose
-    /// result code doesn't distinguish this error from others.
+    /// The start of the error message for an unknown command kind. Clients match this text, because the result code
+    /// doesn't distinguish this error from others. The text is a replicated result of released SQL rule sets and must
+    /// not change.
     /// </summary>
     internal const string UnknownKind = "Expected a command of a kind";
 
@@ -167,8 +168,8 @@ internal static class SqlCommandCodec
 
     /// <summary>Reads a command's kind and body.</summary>
     /// <exception cref="SqlFormatException">
-    /// The command is empty, or has an unknown version or kind, in which case
-    /// <see cref="SqlFormatException.IsUnknown"/> is set.
+    /// The command is malformed, or has an unknown version or kind. <see cref="SqlFormatException.IsUnknown"/> is set
+    /// only for an unknown version or kind.
     /// </exception>
     /// <param name="command">The command.</param>
     /// <param name="body">The bytes after the kind.</param>

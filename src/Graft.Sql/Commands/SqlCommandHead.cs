@@ -5,8 +5,8 @@ namespace Graft.Sqlite;
 /// <param name="BindStrictly">Whether an unused parameter is an error.</param>
 /// <param name="StepBudget">The budget in steps. Always positive.</param>
 /// <param name="AnswerBytesMax">
-/// The result size limit, from <see cref="SqlFormat.AnswerBytesMin"/> to <see cref="SqlFormat.CommandAnswerBytesMax"/>,
-/// even if more was requested.
+/// The result size limit, at least <see cref="SqlFormat.AnswerBytesMin"/>. Capped at
+/// <see cref="SqlFormat.CommandAnswerBytesMax"/>, except in a call of an interactive transaction.
 /// </param>
 internal readonly record struct SqlCommandHead(
     bool AllOrNothing,

@@ -18,7 +18,10 @@ internal enum SqlCommandKind : byte
     /// <summary>Wraps another command that runs with a restricted account's permissions.</summary>
     As = 8,
 
-    /// <summary>Announces the engine that a node was started with, if it differs from the agreed one.</summary>
+    /// <summary>
+    /// Announces the engine that a node was started with. Sent if that engine differs from the agreed one, or to
+    /// withdraw an earlier offer.
+    /// </summary>
     Offer = 9,
 
     /// <summary>Switches to another engine.</summary>

@@ -13,7 +13,8 @@ public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
     public static readonly TimeSpan TimeCeiling = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The upper limit on any query's result size, in bytes, regardless of <see cref="AnswerBytesMax"/>.
+    /// The upper limit on the size of a query's result, in bytes, regardless of <see cref="AnswerBytesMax"/>. Doesn't
+    /// apply to a streamed result.
     /// </summary>
     public const int AnswerBytesCeiling = 64 * 1024 * 1024;
 
@@ -35,7 +36,8 @@ public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
     public int RowsMax { get; init; } = 100_000;
 
     /// <summary>
-    /// The maximum result size, in bytes. Must be at least 256. Capped at <see cref="AnswerBytesCeiling"/>.
+    /// The maximum result size, in bytes. Must be at least 256. Capped at <see cref="AnswerBytesCeiling"/> unless the
+    /// result is streamed.
     /// </summary>
     public int AnswerBytesMax { get; init; } = 16 * 1024 * 1024;
 

@@ -7,7 +7,8 @@ internal static class SqlQueryCodec
     private const byte As = 2;
     private const byte Accounts = 3;
 
-    // Never sent over the network: a node adds this prefix before running a query locally.
+    // The principal that a query runs for. A node adds this prefix before running a query locally, and clients must not
+    // send it.
     private const byte From = 4;
 
     // A call of an interactive transaction (RemoteCall).

@@ -149,7 +149,9 @@ public static class SqlWire
     /// </summary>
     /// <param name="user">The user.</param>
     /// <param name="address">The client's address.</param>
-    /// <param name="query">The client's query. A query that already has such a prefix is rejected.</param>
+    /// <param name="query">
+    /// The client's query. If the query already has such a prefix, the node rejects the query when running it.
+    /// </param>
     public static byte[] QueryFrom(string user, string address, ReadOnlySpan<byte> query)
     {
         using var writer = new SqlByteWriter();

@@ -14,8 +14,8 @@ internal sealed class TransactionCall(ReadOnlyMemory<byte> body)
     internal ReadOnlyMemory<byte> Body { get; set; } = body;
 
     /// <summary>
-    /// The value level (see <c>EntryMeter</c>) that the call's values need. This is only an optimization that avoids a
-    /// second run.
+    /// The value level (the limit on the length of values, see <c>EntryMeter</c>) that the call needs. This is only an
+    /// optimization that avoids a second run.
     /// </summary>
     internal int Level { get; set; }
 

@@ -4,10 +4,14 @@ namespace Graft.Sqlite;
 /// <param name="Results">
 /// One result per executed statement, in order. For an all-or-nothing request, the list ends at the first error.
 /// </param>
-/// <param name="Steps">The number of SQLite virtual machine steps that the statements used.</param>
+/// <param name="Steps">
+/// The number of SQLite virtual machine steps that the statements used. Normally reported as zero to an account with
+/// restricted permissions.
+/// </param>
 /// <param name="Refusal">
 /// The reason that the whole request was rejected and had no effect, or null. For a query, the limit that was exceeded.
-/// The same error then appears in the results instead of the missing rows.
+/// Unless the result is streamed or has no space left, the same error then appears in the results instead of the
+/// missing rows.
 /// </param>
 public sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, long Steps, SqlFailure? Refusal)
 {

@@ -6,7 +6,7 @@ namespace Graft.Sqlite;
 /// concerns the whole request.
 /// </param>
 /// <param name="Code">SQLite's extended result code.</param>
-/// <param name="Message">The error message, from SQLite or Graft. It is identical on every node.</param>
+/// <param name="Message">The error message, from SQLite or Graft. For a write, it is identical on every node.</param>
 public sealed record SqlFailure(int Item, int Code, string Message) : SqlResult(Item)
 {
     /// <summary>The value of <see cref="SqlResult.Item"/> when the whole request is rejected.</summary>

@@ -6,7 +6,9 @@ namespace Graft.Sqlite;
 /// <summary>Compares UTF-8 names like SQLite, ignoring ASCII case.</summary>
 internal sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
-    /// <summary>Ignores case only in names that are entirely ASCII. Released rule sets depend on that.</summary>
+    /// <summary>
+    /// Ignores case only in names that are entirely ASCII. Released SQL rule sets depend on that behavior.
+    /// </summary>
     internal static readonly NameComparer Instance = new(foldsAll: false);
 
     /// <summary>Ignores the case of ASCII letters in every name, like <c>sqlite3StrICmp</c>.</summary>

@@ -8,8 +8,8 @@ namespace Graft.Sqlite;
 /// SQLite.
 /// </summary>
 /// <remarks>
-/// Works on UTF-8 bytes or UTF-16 chars. The step cost that nodes charge for a statement depends on this lexer, so its
-/// behavior must never change.
+/// Works on UTF-8 bytes or UTF-16 chars. The results of writes under released SQL rule sets, including their step
+/// costs, depend on this lexer, so its behavior must never change.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SqlLexer

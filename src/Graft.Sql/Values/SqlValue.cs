@@ -5,8 +5,8 @@ namespace Graft.Sqlite;
 
 /// <summary>An exact SQLite value, which is never rounded, decoded or widened in transit.</summary>
 /// <remarks>
-/// Two values are equal if SQLite would store the same bytes for them. The integer 1 and the real 1.0 differ, and so do
-/// 0.0 and −0.0.
+/// Two values are equal if they have the same <see cref="Kind"/> and the same bits. The integer 1 and the real 1.0
+/// differ, and so do 0.0 and −0.0.
 /// </remarks>
 public readonly struct SqlValue : IEquatable<SqlValue>
 {
@@ -109,7 +109,10 @@ public readonly struct SqlValue : IEquatable<SqlValue>
     /// <inheritdoc/>
     public override int GetHashCode() => unchecked(((int)Kind * 397) ^ (int)_number ^ (_bytes.Length << 8));
 
-    /// <summary>Formats the value as a SQL literal, without truncation.</summary>
+    /// <summary>
+    /// Formats the value for display in the style of a SQL literal, without truncation. A real may not round-trip: 1.0
+    /// is formatted as <c>1</c>.
+    /// </summary>
     public override string ToString() =>
         Kind switch
         {

@@ -9,6 +9,6 @@ internal enum AuthorizerResult
     /// <summary>Preparing the statement fails.</summary>
     Deny = 1,
 
-    /// <summary>The column reads as NULL, or the table is skipped.</summary>
+    /// <summary>The column reads as NULL, or the table or pragma is skipped.</summary>
     Ignore = 2,
 }

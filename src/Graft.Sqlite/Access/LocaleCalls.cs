@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 
 /// <summary>Checks where an <c>INSERT</c> calls <c>fts5_locale</c>.</summary>
 /// <remarks>
-/// The function's result starts with a random per-process header, which the index strips. Inside a larger expression,
-/// such as <c>rtrim(fts5_locale('en', 'a'))</c>, the header would be stored.
+/// The function's result starts with a random per-connection header, which the full-text index strips. Inside a larger
+/// expression, such as <c>rtrim(fts5_locale('en', 'a'))</c>, the header would be stored.
 /// </remarks>
 internal static class LocaleCalls
 {
@@ -42,7 +42,8 @@ internal static class LocaleCalls
     }
 
     /// <summary>
-    /// Whether a compound SELECT sorts its rows, so that the random header could determine their order.
+    /// Whether a SELECT with <c>UNION</c> sorts its rows, so that the random header in the result of <c>fts5_locale</c>
+    /// could determine their order.
     /// </summary>
     /// <param name="sql">An <c>INSERT</c>.</param>
     internal static bool AreSortedWithOtherValues(ReadOnlySpan<byte> sql)

@@ -101,7 +101,10 @@ internal static class Pragmas
         "wal_checkpoint",
     };
 
-    /// <summary>Pragmas that change the behavior of statements and are permanently off.</summary>
+    /// <summary>
+    /// Pragmas that change the behavior of statements and are off. Clients can't turn them on, except
+    /// <c>recursive_triggers</c> for the rest of a write request.
+    /// </summary>
     private static readonly HashSet<string> Off = new(StringComparer.OrdinalIgnoreCase)
     {
         "case_sensitive_like",
@@ -190,7 +193,8 @@ internal static class Pragmas
     }
 
     /// <summary>
-    /// Whether the pragma is a setting that a query may read and that reveals nothing about any table.
+    /// Whether the pragma is one of the settings that any account may read in a query, because they reveal nothing
+    /// about any table.
     /// </summary>
     internal static bool IsSetting(ReadOnlySpan<byte> name) => WithoutArgument.Contains(Encoding.UTF8.GetString(name));
 

@@ -87,7 +87,9 @@ internal static class VisibleSchema
     /// own SQL: if SQLite and <see cref="SqlTokens"/> tokenized that SQL differently, the substitute could stand for a
     /// table that was never authorized.
     /// </param>
-    /// <returns>The statement to run instead; null if the original cannot expose internal tables.</returns>
+    /// <returns>
+    /// The statement to run instead; null if the original cannot expose internal tables, or cannot be rewritten.
+    /// </returns>
     internal static byte[]? Rewrite(ReadOnlySpan<byte> sql, SchemaNames names, bool mayReadAll)
     {
         bool isNamed = IsNamedIn(sql);
@@ -153,8 +155,8 @@ internal static class VisibleSchema
         return text.WrittenSpan.ToArray();
     }
 
-    // Returns the index of the token before which common table expressions can be inserted; −1 if the statement reads
-    // no table.
+    // Returns the index of the token before which common table expressions can be inserted; −1 if this kind of
+    // statement accepts none.
     private static int FirstOfSelect(ReadOnlySpan<byte> sql, SqlTokens tokens)
     {
         if (tokens.Count > 0 && Verbs.Contains(Text(sql, tokens[0])))

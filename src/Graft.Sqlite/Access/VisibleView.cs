@@ -18,7 +18,7 @@ internal sealed record VisibleView(string Name, byte[] Sql, int Select, SqlWords
     /// <summary>The name, folded for comparison.</summary>
     internal string Folded { get; } = NameText.Fold(Name);
 
-    /// <summary>Finds all such views in a schema. Most schemas have none.</summary>
+    /// <summary>Finds all views that may expose the schema. Most schemas have none.</summary>
     internal static IReadOnlyList<VisibleView> FindAll(IReadOnlyList<SchemaObject> objects)
     {
         if (

@@ -8,7 +8,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// SQLite never reports the functions that a column default calls, so determinism does not rely on this class. The
-/// authorizer rejects a statement only during preparation, never afterwards.
+/// authorizer rejects a statement only while that statement is prepared. For an inner statement, such as one of a
+/// virtual table, that happens while the client's statement runs.
 /// </remarks>
 /// <param name="rules">The active rule set.</param>
 internal sealed class WriteAuthorizer(SqlRules rules)

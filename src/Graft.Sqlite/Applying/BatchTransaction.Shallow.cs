@@ -7,10 +7,10 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed partial class BatchTransaction
 {
-    // The statement that rolled back the transaction during a shallow attempt at the next command.
+    // The statement that rolled back the transaction when TryApplyShallow attempted the command that Apply runs next.
     private SkippedStatement? _lost;
 
-    // The corruption error that SQLite reported during a shallow attempt at the next command.
+    // The corruption error that SQLite reported when TryApplyShallow attempted the command that Apply runs next.
     private SqliteException? _corrupt;
 
     /// <summary>

@@ -27,9 +27,9 @@ internal sealed partial class EntryExecutor
     internal int Level => _level;
 
     /// <summary>
-    /// Whether the calls after a retried call start at that call's value level. If the retry had a cause other than
-    /// long values, the later calls keep their own levels, as they did on the originating node, where they ran after
-    /// the retry.
+    /// Whether the calls after a retried call start at that call's value level (see <see cref="EntryMeter"/>). If the
+    /// retry had a cause other than long values, the later calls keep their own levels, as they did on the originating
+    /// node, where they ran after the retry. SQL rule set 2 raises their levels in either case.
     /// </summary>
     internal bool RaisesLaterCalls(TransactionCall call) => _level > call.Level || !session.Rules.KeepsLevels;
 

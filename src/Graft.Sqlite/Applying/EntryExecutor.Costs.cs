@@ -52,8 +52,8 @@ internal sealed partial class EntryExecutor
         return false;
     }
 
-    // The level follows from the longest value known in advance. SQLite checks a literal's length only on first use, so
-    // a cached statement would not detect a literal that is too long.
+    // The value level (see EntryMeter) follows from the longest value known in advance. SQLite checks a literal's
+    // length only on first use, so a cached statement would not detect a literal that is too long.
     private int LevelOf(StatementTraits traits, in SqlCost cost)
     {
         int longest = Math.Max(Math.Max(_binder.Longest, cost.Longest), session.Costs.LongestLiteral);
@@ -95,9 +95,9 @@ internal sealed partial class EntryExecutor
     private long StepsOfCheck(SqliteStatement statement) =>
         !_authorizer.HasCheckedRows ? 0 : Math.Max(0, session.Hooks.StepsSeen - statement.Steps);
 
-    // SQLite returns TOOBIG for a value or row over the current limit. At the highest level that is an ordinary error.
-    // The 'integrity-check' of FTS3 and FTS4 reports corruption if it cannot read a value, whereas FTS5 reports that
-    // the value is too long.
+    // SQLite returns TOOBIG for a value or row over the current limit. At the highest value level (see EntryMeter) that
+    // is an ordinary error. The 'integrity-check' of FTS3 and FTS4 reports corruption if it cannot read a value,
+    // whereas FTS5 reports that the value is too long.
     private bool IsTooLong(int code, int level, StatementTraits traits, in SqlCost cost) =>
         (
             ResultCode.Primary(code) == ResultCode.TooBig
@@ -186,7 +186,8 @@ internal sealed partial class EntryExecutor
 
     private void FollowUndone()
     {
-        // That reload includes the statistics. Any that this entry wrote must be visible on all nodes or on none.
+        // The schema reload after a partial rollback includes the statistics. Statistics that this entry wrote must be
+        // visible on all nodes or on none.
         if ((_traits | _calls.EarlierTraits).HasFlag(StatementTraits.WritesStatistics))
         {
             session.ReloadStatistics();

@@ -1,8 +1,11 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// <content>Handles <c>PRAGMA foreign_keys=OFF</c>, the first step of any migration that recreates a table. With
-/// foreign keys enforced, dropping the old table would delete the rows that reference it.</content>
+/// <content>
+/// Handles <c>PRAGMA foreign_keys=OFF</c>, the usual first step of a migration that recreates a table. With foreign
+/// keys enforced, SQLite's <c>DROP TABLE</c> runs foreign key actions, which can delete the rows that reference the old
+/// table.
+/// </content>
 /// </summary>
 internal sealed partial class EntryExecutor
 {
@@ -19,7 +22,8 @@ internal sealed partial class EntryExecutor
 
     private void SwitchForeignKeys(bool isOff)
     {
-        // The pragma is a no-op inside a transaction (https://sqlite.org/pragma.html#pragma_foreign_keys).
+        // In an interactive transaction the pragma is a no-op, as in any SQLite transaction
+        // (https://sqlite.org/pragma.html#pragma_foreign_keys).
         if (_calls.AreOpen)
         {
             WriteChange(0);

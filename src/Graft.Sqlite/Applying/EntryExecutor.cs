@@ -3,7 +3,8 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Runs the statements of one entry inside a batch's transaction, synchronously on the writer thread.
+/// Runs the statements of one entry inside a batch's transaction, or those of an interactive transaction on a private
+/// copy of the database. Runs synchronously on the calling thread.
 /// </summary>
 /// <remarks>
 /// The result depends only on the database, the command, the timestamp and the seed, and never on the batch, the caches
@@ -459,8 +460,8 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             return;
         }
 
-        // The defer_foreign_keys pragma is the only statement that gets no implicit transaction, so that the setting
-        // applies to the next statement.
+        // In a non-atomic request with several statements, each statement outside a transaction gets an implicit one.
+        // The defer_foreign_keys pragma is the exception, so that the setting applies to the next statement.
         bool guarded =
             !IsAtomic && !_inTransaction && !standsAlone && !traits.HasFlag(StatementTraits.DefersForeignKeys);
         bool isSaved = ordinal >= _modes.SavesFrom && MayFailAlone(statement, traits);

@@ -2,7 +2,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Tracks whether foreign keys are enforced in the current entry. <c>PRAGMA foreign_keys=OFF</c> suspends them until
-/// the end of the entry.
+/// they are turned on again or the entry ends.
 /// </summary>
 internal sealed class ForeignKeySwitch(WriterSession session)
 {
@@ -23,7 +23,9 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     /// </summary>
     internal bool MayBeBroken { get; set; }
 
-    /// <summary>The number of violations per table before foreign keys were turned off.</summary>
+    /// <summary>
+    /// The number of violations per pair of child and parent tables before foreign keys were turned off.
+    /// </summary>
     internal Dictionary<string, long> BrokenBefore { get; set; } = [];
 
     /// <summary>The violating rows before foreign keys were turned off; null if they were only counted.</summary>

@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 internal static class RecordedCalls
 {
     /// <summary>
-    /// Runs the calls, restarting whenever a value needs a higher level. A call that has a digest must produce the same
-    /// result as before.
+    /// Runs the calls, restarting whenever a long value needs a higher value level (see <see cref="EntryMeter"/>). A
+    /// call that has a digest must produce the same result as before.
     /// </summary>
     /// <param name="executor">The executor that runs the calls.</param>
     /// <param name="head">The transaction's settings.</param>

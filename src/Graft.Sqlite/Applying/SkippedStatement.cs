@@ -4,7 +4,10 @@ namespace Graft.Sqlite;
 /// A statement that rolled back the whole transaction or left it uncommittable. On replay, the statement is skipped and
 /// the recorded error is returned.
 /// </summary>
-/// <param name="Ordinal">The statement's zero-based position in the entry; −1 if the whole entry is rejected.</param>
+/// <param name="Ordinal">
+/// The statement's zero-based position in the entry; <see cref="Whole"/> if the whole entry is rejected, or
+/// <see cref="None"/> if the entry is only retried.
+/// </param>
 /// <param name="Code">The extended error code.</param>
 /// <param name="Message">The error message.</param>
 /// <param name="Steps">The number of steps that the statement took.</param>
@@ -22,6 +25,6 @@ internal sealed record SkippedStatement(int Ordinal, int Code, string Message, l
     /// </summary>
     internal bool FailsAlone { get; init; }
 
-    /// <summary>The value level at which a retry of the entry starts.</summary>
+    /// <summary>The value level (see <see cref="EntryMeter"/>) at which a retry of the entry starts.</summary>
     internal int Level { get; init; }
 }

@@ -45,8 +45,8 @@ internal sealed class TransactionReplay(EntryExecutor executor, GeneratedIds ids
             out int last
         );
 
-        // On the originating node, every result was within the size limit and nothing prevented the commit. So either
-        // failure is a conflict.
+        // On the originating node, every result was within the size limit and nothing prevented the commit. So a result
+        // that is now too large, or a failed commit check, is a conflict.
         bool isConflict =
             end is CallEnd.Lost or CallEnd.Differs
             || (end == CallEnd.Refused && executor.HasLongAnswer)

@@ -1,6 +1,8 @@
 namespace Graft.Sqlite;
 
-/// <summary>Opens all connections, and is the single place where their settings are applied.</summary>
+/// <summary>
+/// Opens the connections to a node's database and its copies, and is the single place where their settings are applied.
+/// </summary>
 internal sealed unsafe class ConnectionFactory : IDisposable
 {
     private const int ConfigureDefensive = 1010;

@@ -119,8 +119,8 @@ internal sealed unsafe class LocaleFunction : IDisposable
             return;
         }
 
-        // Clusters on rule set 3 have acknowledged writes with unauthorized calls, so those writes must still succeed.
-        // They get an all-zero header, which is the same on every node.
+        // Clusters on SQL rule set 3 have acknowledged writes with calls that the authorizer never saw, so those writes
+        // must still succeed. Such calls get an all-zero header, which is the same on every node.
         byte[] header = isAuthorized ? _header : new byte[_header.Length];
         byte[] result = [.. header, .. locale, 0, .. text];
         fixed (byte* bytes = result)

@@ -80,8 +80,8 @@ internal static class CodePageGuess
     private static bool IsUtf8(byte[] word) =>
         word.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0xFF) && System.Text.Unicode.Utf8.IsValid(word);
 
-    // Accepts words such as Köln, café, it’s and 5 €: Latin letters, some of them accented. A word of only non-ASCII
-    // letters is in another alphabet.
+    // Accepts words such as Köln, café, it’s and 5 €: Latin letters, some of them accented. A word with several
+    // non-ASCII letters that outnumber its ASCII letters is assumed to be in another alphabet.
     private static bool IsLatin(ReadOnlySpan<byte> word)
     {
         int plain = 0;

@@ -17,7 +17,7 @@ internal static class FileTypeSniffer
     // A tar archive's magic number follows the name and metadata of its first file.
     private const int TarMarkAt = 257;
 
-    // With fewer bytes, the heuristic is unreliable.
+    // With fewer bytes, IsBinary can't reliably distinguish binary data from text.
     private const int MinSampleBytes = 64;
 
     private const string Unpack = "extract the archive, and load the extracted file";

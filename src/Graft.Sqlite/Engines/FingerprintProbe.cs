@@ -29,7 +29,7 @@ internal static class FingerprintProbe
     /// <param name="library">The SQLite library.</param>
     /// <param name="foreignKeys">The cluster's foreign key setting.</param>
     /// <param name="rules">
-    /// The rule set. The description omits set 1, to match the release that had only that set.
+    /// The SQL rule set. The description doesn't mention rule set 1, to match the release that had only that set.
     /// </param>
     internal static Fingerprint Of(SqliteLibrary library, bool foreignKeys, SqlRules rules)
     {

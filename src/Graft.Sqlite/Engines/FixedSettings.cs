@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Settings that are the same for every database and every rule set (<see cref="SqlRules"/>). Nodes must agree on them
-/// before they apply the same statements.
+/// Settings that are the same for every database and, except for two limits in <see cref="LimitsOf"/>, every rule set
+/// (<see cref="SqlRules"/>). Nodes must agree on them before they apply the same statements.
 /// </summary>
 internal static class FixedSettings
 {

@@ -142,144 +142,146 @@ internal sealed record SqlRules
     public required int Number { get; init; }
 
     /// <summary>
-    /// <c>PRAGMA foreign_keys=ON</c> is accepted, without effect, in a cluster that doesn't enforce foreign keys. Sets
-    /// 1 to 3 reject the pragma in such a cluster.
+    /// <c>PRAGMA foreign_keys=ON</c> is accepted, without effect, in a cluster that doesn't enforce foreign keys. Rule
+    /// sets 1 to 3 reject the pragma in such a cluster.
     /// </summary>
     public bool AcceptsForeignKeysOn { get; init; }
 
     /// <summary>
-    /// A command can name the client that sent it (<see cref="CommandSender"/>), who is authorized at the command's
-    /// log position. Sets 1 to 3 reject such a command as unknown.
+    /// A command can name the client that sent it (<see cref="CommandSender"/>), who is authorized at the command's log
+    /// position. Rule sets 1 to 3 reject such a command as unknown.
     /// </summary>
     public bool AuthorizesSenders { get; init; }
 
     /// <summary>
     /// A script may add a virtual table the way dumps from SQLite's shell do: <c>PRAGMA writable_schema=ON; INSERT INTO
-    /// sqlite_schema …</c>, followed by its shadow tables. Set 1 rejects the pragma.
+    /// sqlite_schema …</c>, followed by its shadow tables. Rule set 1 rejects the pragma.
     /// </summary>
     public bool AddsVirtualTables { get; init; }
 
     /// <summary>
-    /// A command can set the cluster-wide time zone (<see cref="SqlTimeZone"/>). Set 1 has no such command.
+    /// A command can set the cluster-wide time zone (<see cref="SqlTimeZone"/>). Rule set 1 has no such command.
     /// </summary>
     public bool AgreesOnTimeZone { get; init; }
 
     /// <summary>
     /// The value limit of a statement (see the levels in <see cref="EntryMeter"/>) covers every token in the statement
-    /// and in the schema, because SQLite may treat an identifier as a string. Sets 1 to 3 count only blobs and strings
-    /// in single quotes.
+    /// and in the schema, because SQLite may treat an identifier as a string. Rule sets 1 to 3 count only blobs and
+    /// strings in single quotes.
     /// </summary>
     public bool ChargesForLongTokens { get; init; }
 
     /// <summary>
     /// If a full-text index reports corruption, the statement is retried with a higher value limit, because FTS3
-    /// reports a value over the current limit as corruption. Sets 1 and 2 accept the first report.
+    /// reports a value over the current limit as corruption. Rule sets 1 and 2 accept the first report.
     /// </summary>
     public bool ChecksLongTexts { get; init; }
 
     /// <summary>
     /// A request that ran with foreign keys off may leave a row in violation only if that row was already in violation.
-    /// Set 2 compares only the number of violations per table.
+    /// Rule set 2 compares only the number of violations per table.
     /// </summary>
     public bool ComparesBrokenRows { get; init; }
 
     /// <summary>
     /// The indexes of a loaded database are checked against their tables and rebuilt if they are inconsistent
-    /// (<see cref="IndexRepair"/>), and all pages are checked (<see cref="PageCheck"/>). Sets 1 and 2 accept a database
-    /// with inconsistent indexes unchanged.
+    /// (<see cref="IndexRepair"/>), and all pages are checked (<see cref="PageCheck"/>). Rule sets 1 and 2 accept a
+    /// database with inconsistent indexes unchanged.
     /// </summary>
     public bool ComparesIndexes { get; init; }
 
     /// <summary>
     /// A transaction conflicts if it has an <c>INSERT</c> without a column list and the table's columns have since
-    /// changed. Set 2 inserts the values into the original columns.
+    /// changed. Rule set 2 inserts the values into the original columns.
     /// </summary>
     public bool ComparesInsertedColumns { get; init; }
 
     /// <summary>
     /// <c>ALTER TABLE … ADD COLUMN … CHECK (…)</c> is accepted. SQLite checks the existing rows with <c>PRAGMA
-    /// quick_check</c>, which sets 1 and 2 reject.
+    /// quick_check</c>, which rule sets 1 and 2 reject.
     /// </summary>
     public bool ChecksAddedColumns { get; init; }
 
     /// <summary>
     /// Functions that accumulate strings fail as soon as their result exceeds the value limit
-    /// (<see cref="CollectingFunctions"/>). Sets 1 and 2 use SQLite's versions, which accumulate up to 2 GiB.
+    /// (<see cref="CollectingFunctions"/>). Rule sets 1 and 2 use SQLite's versions, which accumulate up to 2 GiB.
     /// </summary>
     public bool BoundsCollectedTexts { get; init; }
 
     /// <summary>
     /// Cost estimates limit their own work (<see cref="WalkEffort"/>), the nesting of subqueries across views, and
-    /// chains of generated columns. They also ignore ASCII case in names with non-ASCII letters, as SQLite does. Sets 1
-    /// to 3 have no such limits, miss a view that is referenced in another case, and don't count the
+    /// chains of generated columns. They also ignore ASCII case in names with non-ASCII letters, as SQLite does. Rule
+    /// sets 1 to 3 have no such limits, miss a view that is referenced in another case, and don't count the
     /// <c>jsonb_group_*</c> and <c>ef_*</c> aggregates.
     /// </summary>
     public bool BoundsEstimates { get; init; }
 
     /// <summary>
     /// A statement's memory limit accounts for every frame of the triggers that the statement fires
-    /// (<see cref="TriggerGraph"/>). Sets 1 to 3 count each trigger once, regardless of nesting.
+    /// (<see cref="TriggerGraph"/>). Rule sets 1 to 3 count each trigger once, regardless of nesting.
     /// </summary>
     public bool BoundsTriggerMemory { get; init; }
 
     /// <summary>
-    /// A table belongs to a virtual table only if the virtual table's module uses a shadow table with that name. Sets 1
-    /// to 3 mistake a table <c>places_stat</c> for part of a full-text index if there is an R-tree named <c>places</c>.
+    /// A table belongs to a virtual table only if the virtual table's module uses a shadow table with that name. Rule
+    /// sets 1 to 3 mistake a table <c>places_stat</c> for part of a full-text index if there is an R-tree named
+    /// <c>places</c>.
     /// </summary>
     public bool MatchesShadowTablesByModule { get; init; }
 
     /// <summary>
-    /// No foreign key may refer to one of Graft's internal tables (<see cref="OwnTableReferences"/>). Sets 1 to 3
+    /// No foreign key may refer to one of Graft's internal tables (<see cref="OwnTableReferences"/>). Rule sets 1 to 3
     /// accept such a key unless it prevents the next commit.
     /// </summary>
     public bool RejectsKeysToOwnTables { get; init; }
 
     /// <summary>
-    /// A table named like a pragma function doesn't affect Graft's own SQL (<see cref="PragmaFunctions"/>). Under sets
-    /// 1 to 3 such a table can make a request or a load fail.
+    /// A table named like a pragma function doesn't affect Graft's own SQL (<see cref="PragmaFunctions"/>). Under rule
+    /// sets 1 to 3 such a table can make a request or a load fail.
     /// </summary>
     public bool QualifiesPragmaFunctions { get; init; }
 
     /// <summary>
     /// A load accepts a full-text index that SQLite can't compare with its content, for example because the index names
-    /// an unknown <c>uncompress</c> function. Set 3 rejects such a database as corrupt.
+    /// an unknown <c>uncompress</c> function. Rule set 3 rejects such a database as corrupt.
     /// </summary>
     public bool LoadsUncheckableIndexes { get; init; }
 
     /// <summary>
     /// A write to a virtual table is rejected if a foreign key, index or trigger on a shadow table makes the write
     /// unsafe (<see cref="ShadowTableReferences"/>). A write that violates a permitted foreign key is undone
-    /// completely. Sets 1 to 3 leave both cases to SQLite.
+    /// completely. Rule sets 1 to 3 leave both cases to SQLite.
     /// </summary>
     public bool GuardsShadowTables { get; init; }
 
     /// <summary>
     /// Rows can't be written to a table whose definition calls <c>rtreecheck</c> or a function of Geopoly
-    /// (<see cref="ColumnCalls"/>). Sets 1 to 3 run such calls without charging for them.
+    /// (<see cref="ColumnCalls"/>). Rule sets 1 to 3 run such calls without charging for them.
     /// </summary>
     public bool ChecksColumnCalls { get; init; }
 
     /// <summary>
-    /// <c>DROP TABLE sqlite_stat1</c> is accepted, because tools that drop all tables send this statement. Set 1
+    /// <c>DROP TABLE sqlite_stat1</c> is accepted, because tools that drop all tables send this statement. Rule set 1
     /// rejects it.
     /// </summary>
     public bool DropsStatistics { get; init; }
 
     /// <summary>
     /// <c>DROP TABLE</c> neither changes nor checks the rows that reference the table, unless the cluster setting
-    /// <c>drop-table-cascade</c> is on. Sets 1 to 3 always run SQLite's implicit <c>DELETE</c> and lack the setting.
+    /// <c>drop-table-cascade</c> is on. Rule sets 1 to 3 always run SQLite's implicit <c>DELETE</c> and lack the
+    /// setting.
     /// </summary>
     public bool DropsWithoutCascade { get; init; }
 
     /// <summary>
-    /// Statements may specify an expected row count (<see cref="SqlStatement.ExpectedRowCount"/>). Set 1 treats a
+    /// Statements may specify an expected row count (<see cref="SqlStatement.ExpectedRowCount"/>). Rule set 1 treats a
     /// command with such counts as malformed.
     /// </summary>
     public bool ExpectsRowCounts { get; init; }
 
     /// <summary>
-    /// <c>now</c> returns to the correct time after a leader's clock has been ahead. In set 2, <c>now</c> never goes
-    /// backward, and stalls until the clocks catch up.
+    /// <c>now</c> returns to the correct time after a leader's clock has been ahead. In rule set 2, <c>now</c> never
+    /// goes backward, and stalls until the clocks catch up.
     /// </summary>
     public bool FollowsClock { get; init; }
 
@@ -291,26 +293,26 @@ internal sealed record SqlRules
 
     /// <summary>
     /// The decimal functions that EF Core requires, and the collation <c>EF_DECIMAL</c>, are available
-    /// (<see cref="DecimalFunctions"/>). Set 1 has none of them.
+    /// (<see cref="DecimalFunctions"/>). Rule set 1 has none of them.
     /// </summary>
     public bool HasDecimals { get; init; }
 
     /// <summary>
-    /// <c>'localtime'</c> and <c>'utc'</c> are accepted. Local time is UTC until the cluster agrees on a time zone. Set
-    /// 1 rejects them.
+    /// <c>'localtime'</c> and <c>'utc'</c> are accepted. Local time is UTC until the cluster agrees on a time zone.
+    /// Rule set 1 rejects them.
     /// </summary>
     public bool HasLocalTime { get; init; }
 
     /// <summary>
     /// Errors hide the text of a <c>CHECK</c> constraint from an account that has write access to the table but no read
-    /// access. Set 2 shows the text.
+    /// access. Rule set 2 shows the text.
     /// </summary>
     public bool HidesConditions { get; init; }
 
     /// <summary>
-    /// <c>substr(x, start)</c> extends to the end of the string (<see cref="SubstringFunction"/>). In sets 1 and 2 the
-    /// result has at most as many characters as the current value limit has bytes, and is empty if the start is further
-    /// than that from the end.
+    /// <c>substr(x, start)</c> extends to the end of the string (<see cref="SubstringFunction"/>). In rule sets 1 and 2
+    /// the result has at most as many characters as the current value limit has bytes, and is empty if the start is
+    /// further than that from the end.
     /// </summary>
     public bool HasOwnSubstring { get; init; }
 
@@ -322,84 +324,83 @@ internal sealed record SqlRules
 
     /// <summary>
     /// Among the standalone statements of a request, violations that one statement fixes do not offset violations that
-    /// a later one introduces. In sets 1 and 2 they do, for deferred foreign keys.
+    /// a later one introduces. In rule sets 1 and 2 they do, for deferred foreign keys.
     /// </summary>
     public bool JudgesKeysByStatement { get; init; }
 
     /// <summary>
     /// A statement from an account with per-table permissions is authorized based on the tables that its bytecode opens
-    /// (<see cref="BytecodePermissionCheck"/>), and no statement may open an internal table. Set 1 relies on the
+    /// (<see cref="BytecodePermissionCheck"/>), and no statement may open an internal table. Rule set 1 relies on the
     /// authorizer callbacks (<see cref="AuthorizerPermissionCheck"/>), which are incomplete.
     /// </summary>
     public bool JudgesOpenedTables { get; init; }
 
     /// <summary>
     /// A statement is retried with a higher value limit if the limit made a full-text index lose a block
-    /// (<see cref="FtsSegmentLossDetector"/>). In sets 1 and 2 the block stays lost.
+    /// (<see cref="FtsSegmentLossDetector"/>). In rule sets 1 and 2 the block stays lost.
     /// </summary>
     public bool KeepsLongPieces { get; init; }
 
     /// <summary>
     /// If a statement fails in an interactive transaction, the later calls cost the same at commit as they did on the
-    /// originating node. In set 2 they may cost more, as if their values were as long as the failed statement's.
+    /// originating node. In rule set 2 they may cost more, as if their values were as long as the failed statement's.
     /// </summary>
     public bool KeepsLevels { get; init; }
 
     /// <summary>
     /// In a write, <c>fts5_locale</c> is accepted only as a column value of a row inserted into an FTS5 table
-    /// (<see cref="LocaleCalls"/>). The function's result starts with random per-process bytes, which sets 1 and 2
-    /// store in any table.
+    /// (<see cref="LocaleCalls"/>). The function's result starts with random per-connection bytes, which rule sets 1
+    /// and 2 store in any table.
     /// </summary>
     public bool KeepsLocalesInIndexes { get; init; }
 
     /// <summary>
-    /// Converting a loaded database to 4 KiB pages preserves rowids. Set 1 renumbers the rows of a table that has
+    /// Converting a loaded database to 4 KiB pages preserves rowids. Rule set 1 renumbers the rows of a table that has
     /// neither an INTEGER PRIMARY KEY nor an index.
     /// </summary>
     public bool KeepsRowIds { get; init; }
 
     /// <summary>
     /// <c>sqlite_stat4</c> and similar tables, which not every SQLite build creates, are dropped from a loaded
-    /// database. Set 1 rejects a database that has them.
+    /// database. Rule set 1 rejects a database that has them.
     /// </summary>
     public bool LeavesOutStatistics { get; init; }
 
     /// <summary>
     /// A database can be loaded even if one of its virtual tables cannot be opened, such as a full-text index whose
-    /// content table is missing. Set 1 rejects the database if SQLite's check opens such tables.
+    /// content table is missing. Rule set 1 rejects the database if SQLite's check opens such tables.
     /// </summary>
     public bool LeavesUnopenedIndexes { get; init; }
 
     /// <summary>
     /// Graft's replacements for SQLite's JSON functions carry the same flags as the originals (SQLITE_SUBTYPE,
     /// SQLITE_RESULT_SUBTYPE). SQLite then does not read their results from an index where the JSON subtype matters.
-    /// Set 1 omits the flags, so JSON read from an index becomes a quoted string.
+    /// Rule set 1 omits the flags, so JSON read from an index becomes a quoted string.
     /// </summary>
     public bool MarksSubtypes { get; init; }
 
     /// <summary>
     /// Compile cost is measured on the same tokens and names that SQLite finds in the SQL
-    /// (<see cref="ExpansionWalk"/>), and generated columns are charged for their expressions. Sets 1 and 2 tokenize
-    /// some SQL differently, such as <c>:p(;)</c>, and so find different words.
+    /// (<see cref="ExpansionWalk"/>), and generated columns are charged for their expressions. Rule sets 1 and 2
+    /// tokenize some SQL differently, such as <c>:p(;)</c>, and so find different words.
     /// </summary>
     public bool ReadsAsSqlite { get; init; }
 
     /// <summary>
     /// An FTS3 or FTS4 index merges only on an explicit command, even in a loaded database (<see cref="IndexMerges"/>).
-    /// In sets 1 and 2 such an index may merge at the end of a batch, and batch boundaries differ between nodes.
+    /// In rule sets 1 and 2 such an index may merge at the end of a batch, and batch boundaries differ between nodes.
     /// </summary>
     public bool MergesByCommand { get; init; }
 
     /// <summary>
     /// A statement that SQLite rejects is prepared a second time, because SQLite's errors about a view may depend on
     /// the connection's history. For the same reason, <see cref="ViewColumns.ComputeAll"/> runs before <c>ALTER
-    /// TABLE</c>.
-    /// Sets 1 and 2 use the first attempt.
+    /// TABLE</c>. Rule sets 1 and 2 use the first attempt.
     /// </summary>
     public bool PreparesTwice { get; init; }
 
     /// <summary>
-    /// The module of a virtual table is parsed from the table's SQL with SQLite's grammar. Set 1 searches for
+    /// The module of a virtual table is parsed from the table's SQL with SQLite's grammar. Rule set 1 searches for
     /// substrings, so it finds <c>USING</c> in a table named <c>housing</c>, and mistakes an R-tree named <c>gifts</c>
     /// for a full-text index.
     /// </summary>
@@ -407,18 +408,18 @@ internal sealed record SqlRules
 
     /// <summary>
     /// <c>fts5_locale</c> is an error in a column default (<see cref="LocaleFunction"/>), and in a <c>UNION</c> that
-    /// sorts by its result (<see cref="LocaleCalls"/>). Set 3 accepts both.
+    /// sorts by its result (<see cref="LocaleCalls"/>). Rule set 3 accepts both.
     /// </summary>
     public bool RestrictsLocales { get; init; }
 
     /// <summary>
     /// After a request has attempted a schema change, each rollback within that request reloads the planner's row
-    /// estimates. In sets 1 to 3, the query plans after a failed schema change can depend on earlier entries of the
-    /// batch.
+    /// estimates. In rule sets 1 to 3, the query plans after a failed schema change can depend on earlier entries of
+    /// the batch.
     /// </summary>
     public bool ResetsEstimatesOnRollback { get; init; }
 
-    /// <summary>Results use the current error messages instead of the frozen wording of sets 1 to 3.</summary>
+    /// <summary>Results use the current error messages instead of the frozen wording of rule sets 1 to 3.</summary>
     public bool HasStandardErrors { get; init; }
 
     /// <summary>
@@ -435,61 +436,62 @@ internal sealed record SqlRules
     public int StepsOfUpkeep { get; init; } = 1;
 
     /// <summary>
-    /// <c>PRAGMA foreign_keys</c> applies to the rest of the request, which then becomes atomic. Set 1 rejects the
+    /// <c>PRAGMA foreign_keys</c> applies to the rest of the request, which then becomes atomic. Rule set 1 rejects the
     /// pragma.
     /// </summary>
     public bool SwitchesForeignKeys { get; init; }
 
     /// <summary>
     /// The parameters <c>graft_last_insert_rowid</c> and <c>graft_changes</c> of a request's first item set the initial
-    /// values of <c>last_insert_rowid()</c> and <c>changes()</c>. Set 2 ignores them.
+    /// values of <c>last_insert_rowid()</c> and <c>changes()</c>. Rule set 2 ignores them.
     /// </summary>
     public bool TakesCounters { get; init; }
 
     /// <summary>
-    /// <c>PRAGMA recursive_triggers</c> applies to the rest of the request. Sets 1 and 2 reject the pragma.
+    /// <c>PRAGMA recursive_triggers</c> applies to the rest of the request. Rule sets 1 and 2 reject the pragma.
     /// </summary>
     public bool SwitchesRecursiveTriggers { get; init; }
 
     /// <summary>
-    /// A request that is too large for one log entry may be sent in parts (<see cref="CommandParts"/>). Set 1 has no
-    /// such commands.
+    /// A request that is too large for one log entry may be sent in parts (<see cref="CommandParts"/>). Rule set 1 has
+    /// no such commands.
     /// </summary>
     public bool TakesParts { get; init; }
 
     /// <summary>
     /// Pragmas that are no-ops here, such as <c>busy_timeout</c>, are accepted, and <c>legacy_alter_table</c> applies
-    /// to the rest of the request. Set 1 rejects them.
+    /// to the rest of the request. Rule set 1 rejects them.
     /// </summary>
     public bool TakesSettings { get; init; }
 
     /// <summary>
-    /// An interactive transaction is committed by one command that contains all its calls. Set 1 has no such command.
+    /// An interactive transaction is committed by one command that contains all its calls. Rule set 1 has no such
+    /// command.
     /// </summary>
     public bool TakesTransactions { get; init; }
 
     /// <summary>
-    /// <c>PRAGMA journal_mode=WAL</c> returns <c>wal</c>. In sets 1 and 2 the pragma returns no rows.
+    /// <c>PRAGMA journal_mode=WAL</c> returns <c>wal</c>. In rule sets 1 and 2 the pragma returns no rows.
     /// </summary>
     public bool TellsJournal { get; init; }
 
     /// <summary>
     /// A query in an interactive transaction may call functions whose results can differ between nodes, such as
-    /// <c>pow</c> and <c>regexp</c> (<see cref="RecordedFunctionResults"/>). Set 2 rejects these functions in such
+    /// <c>pow</c> and <c>regexp</c> (<see cref="RecordedFunctionResults"/>). Rule set 2 rejects these functions in such
     /// queries as well as in writes.
     /// </summary>
     public bool TellsResults { get; init; }
 
     /// <summary>
     /// Views and triggers may call full-text functions and read table-valued pragmas (<see cref="SchemaFunctions"/>).
-    /// Set 1 rejects both.
+    /// Rule set 1 rejects both.
     /// </summary>
     public bool TrustsSchema { get; init; }
 
     /// <summary>
-    /// A failed statement has no effect, unless it uses <c>OR FAIL</c> or <c>RAISE(FAIL)</c>. Sets 1 and 2 keep the
-    /// partial changes that SQLite keeps inside a transaction, such as the first rows of an <c>INSERT</c> into a STRICT
-    /// table.
+    /// A failed statement has no effect, unless it uses <c>OR FAIL</c> or <c>RAISE(FAIL)</c>. Rule sets 1 and 2 keep
+    /// the partial changes that SQLite keeps inside a transaction, such as the first rows of an <c>INSERT</c> into a
+    /// STRICT table.
     /// </summary>
     public bool UndoesWholeStatements { get; init; }
 
@@ -511,8 +513,8 @@ internal sealed record SqlRules
     internal string? ReleasedAs { get; init; }
 
     /// <summary>
-    /// A suffix for <see cref="ReleasedAs"/>, used if the library has functions that SQLite 3.35 lacks. Only set 1 has
-    /// one.
+    /// A suffix for <see cref="ReleasedAs"/>, used if the library has functions that SQLite 3.35 lacks. Only rule set 1
+    /// has one.
     /// </summary>
     internal string ReleasedForNewer { get; init; } = "";
 

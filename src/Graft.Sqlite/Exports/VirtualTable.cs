@@ -94,7 +94,7 @@ internal sealed class VirtualTable
                 .Equals("fts3", StringComparison.OrdinalIgnoreCase),
             ("FTS4", "stat") => true,
 
-            // FTS3 creates this table lazily, at the first automatic merge (sqlite3Fts3CreateStatTable).
+            // FTS3 creates this table lazily, at the first 'merge' or 'automerge' command (sqlite3Fts3CreateStatTable).
             ("FTS3", "stat") => sql.EndsWith("(id INTEGER PRIMARY KEY, value BLOB)", StringComparison.Ordinal),
             ("RTREE" or "RTREE_I32" or "GEOPOLY", "node" or "parent" or "rowid") => true,
             _ => false,

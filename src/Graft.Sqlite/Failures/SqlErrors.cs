@@ -437,7 +437,7 @@ internal class SqlErrors
     internal virtual string StaleIndex(string table, string error) =>
         $"an index of {table} can't be rebuilt: {error}. Fix the rows, or drop the index";
 
-    // ConflictTable parses this, and the table name in RowIdConflict.
+    // ConflictTable parses this text, and the table name in RowIdConflict, to find the table that caused a conflict.
     private protected static string CallName(int call, int calls) =>
         string.Create(CultureInfo.InvariantCulture, $"call {call + 1} of {calls}");
 }

@@ -87,7 +87,7 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
         oldStorage?.Dispose();
     }
 
-    /// <summary>Marks all forks as lost. Thread-safe.</summary>
+    /// <summary>Marks all forks as lost, so that their reads fail, and discards the saved pages. Thread-safe.</summary>
     internal void LoseAll()
     {
         lock (_gate)
@@ -102,7 +102,10 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
         }
     }
 
-    /// <summary>Finds the version of a page that was in the database file at the given time. Thread-safe.</summary>
+    /// <summary>
+    /// Finds the version of a page that was in the database file at a logical time (see <see cref="Fork.Time"/>).
+    /// Thread-safe.
+    /// </summary>
     /// <returns>The slot of the saved version; negative if that version is still in the file.</returns>
     internal long Find(uint page, long time)
     {
@@ -212,7 +215,7 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
         }
     }
 
-    // Returns the time of the newest fork that reads the page's current version in the file; 0 if none does.
+    // Returns the logical time of the newest fork that reads the page's current version in the file; 0 if none does.
     private long NeededUntil(uint page)
     {
         long saved = _saved.NewestOf(page);

@@ -49,8 +49,8 @@ internal sealed unsafe class Fork : IDisposable
         !_isLost && (!_index.IsChanged || Planted.DirtyForkReused) && _factory?.SawFailure != true;
 
     /// <summary>
-    /// The store's logical time at which the fork was created. This property and the next two are managed by the
-    /// <see cref="CopyOnWritePageSaver"/>, under its lock.
+    /// The store's logical time at which the fork was created or last renewed. This property, <see cref="Frames"/> and
+    /// <see cref="Remains"/> are managed by the <see cref="CopyOnWritePageSaver"/>, under its lock.
     /// </summary>
     internal long Time { get; private set; }
 
@@ -130,7 +130,10 @@ internal sealed unsafe class Fork : IDisposable
         _store.Release();
     }
 
-    /// <summary>Initializes the fork from the writer's state. Called by the store on the writer thread.</summary>
+    /// <summary>
+    /// Initializes the fork from the writer's state. Called by the <see cref="CopyOnWritePageSaver"/> on the writer
+    /// thread.
+    /// </summary>
     internal void Begin(WriterIndex index, long databaseBytes, long time)
     {
         (Time, Frames, Remains) = (time, _index.Fill(index), null);
@@ -139,11 +142,11 @@ internal sealed unsafe class Fork : IDisposable
         _writtenTo = _writtenFrom;
     }
 
-    /// <summary>Called by the store when the WAL is reset.</summary>
+    /// <summary>Called by the <see cref="CopyOnWritePageSaver"/> when the WAL is reset.</summary>
     internal void OnWalReset(RetainedWalFrames remains) => (Frames, Remains) = (0, remains);
 
     /// <summary>
-    /// Makes all further reads fail. Called by the store before discarding anything that the fork needs.
+    /// Makes all further reads fail. Must be called before anything that the fork needs is discarded.
     /// </summary>
     internal void Lose()
     {

@@ -5,15 +5,17 @@ namespace Graft.Sqlite;
 /// At a reset the WAL is fully checkpointed. So a frame's page is read from the database, unless a later frame of the
 /// same WAL changed the page or a truncation removed the page from the database.
 /// </remarks>
-/// <param name="time">The time of the reset.</param>
+/// <param name="time">The logical time of the reset (see <see cref="Fork.Time"/>).</param>
 internal sealed class RetainedWalFrames(long time)
 {
     private readonly Dictionary<uint, long> _slots = [];
 
-    /// <summary>The time as of which the pages of unsaved frames are read from the database.</summary>
+    /// <summary>The logical time as of which the pages of unsaved frames are read from the database.</summary>
     internal long Time => time;
 
-    /// <summary>The number of forks that use this object, maintained by the <see cref="ForkStore"/>.</summary>
+    /// <summary>
+    /// The number of forks that use this object, maintained by the <see cref="CopyOnWritePageSaver"/>.
+    /// </summary>
     internal int Users { get; set; }
 
     /// <summary>The slots of the retained frames in <see cref="SavedPages"/>.</summary>

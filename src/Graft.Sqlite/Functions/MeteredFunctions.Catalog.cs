@@ -39,8 +39,8 @@ internal sealed partial class MeteredFunctions
             ),
     ];
 
-    // Functions added to SQLite after 3.35, a version that a user may have chosen as the library. Calling a function
-    // that the library lacks fails.
+    // Functions that SQLite 3.35, which a user may have chosen as the library, lacks or includes only as a build
+    // option. Calling a function that the library lacks fails.
     private static readonly (string Name, int Arguments, FunctionCost Cost, bool InQueries)[] Newer =
     [
         ("format", -1, FunctionCost.Format, true),

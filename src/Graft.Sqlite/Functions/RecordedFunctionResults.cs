@@ -41,7 +41,7 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
         _written.Dispose();
     }
 
-    /// <summary>Begins a call.</summary>
+    /// <summary>Begins a call (one request) of an interactive transaction.</summary>
     /// <param name="recorded">
     /// The output of <see cref="Take"/> from the first run; null if this is the first run.
     /// </param>
@@ -57,10 +57,10 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
         (_hasAny, _hasFailed) = (false, false);
     }
 
-    /// <summary>Returns the function results recorded during this call.</summary>
+    /// <summary>Returns the function results recorded since <see cref="BeginCall"/>.</summary>
     internal ReadOnlyMemory<byte> Take() => _written.Length == 0 ? default : _written.Written.ToArray();
 
-    /// <summary>Combines the digest of a call's result with the hash of the function arguments.</summary>
+    /// <summary>Combines the digest of a transaction call's result with the hash of the function arguments.</summary>
     internal UInt128 With(UInt128 digest)
     {
         if (!_hasAny)

@@ -21,7 +21,8 @@ internal sealed unsafe class RegexpFunction : IDisposable
     private const int DirectOnly = 0x80000;
     private const int Null = 5;
 
-    // This function's ID. A negative value cannot collide with the index of a metered function.
+    // This function's ID in the hash of recorded calls. A negative value cannot collide with the index of a metered
+    // function.
     private const int Number = -1;
 
     // For some patterns, .NET stores several integers per input character.

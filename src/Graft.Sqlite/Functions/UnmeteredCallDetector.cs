@@ -12,7 +12,7 @@ internal static class UnmeteredCallDetector
     /// The active rule set. If its argument limit doesn't exceed the metered count, SQLite rejects such calls itself.
     /// </param>
     /// <param name="errors">The wording of errors.</param>
-    /// <param name="isExact">As for <see cref="SqlTokens"/>.</param>
+    /// <param name="isExact">Whether to tokenize exactly as SQLite does (<see cref="SqlTokens"/>).</param>
     internal static string? WhyNot(ReadOnlySpan<byte> sql, SqlRules rules, SqlErrors errors, bool isExact)
     {
         if (

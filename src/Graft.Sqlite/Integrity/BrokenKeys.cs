@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 internal static class BrokenKeys
 {
     /// <summary>A query for the tables that have foreign keys.</summary>
-    /// <param name="rules">The rule set of a replicated decision; null for any other use.</param>
+    /// <param name="rules">The active rule set if the result affects a replicated decision; otherwise null.</param>
     internal static string Tables(SqlRules? rules) =>
         "SELECT DISTINCT m.name FROM sqlite_master AS m, "
         + $"{PragmaFunctions.Qualifier(rules)}pragma_foreign_key_list(m.name)"

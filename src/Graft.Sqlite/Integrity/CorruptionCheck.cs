@@ -12,7 +12,8 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     // client that could make SQLite report corruption in an intact file could otherwise trigger the check repeatedly.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(10);
 
-    // Set when a query gets a corruption error. The writer then checks the file on the next call to Find.
+    // Set when a query gets a corruption error. The writer then checks the file on the next call to Find, unless the
+    // last clean check is still valid.
     private volatile bool _isSuspect;
     private volatile string? _corruption;
     private long? _verifiedAt;
@@ -23,7 +24,8 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     /// <summary>Whether the error reports that the file is corrupt.</summary>
     /// <remarks>
     /// Excludes two errors that have their own codes and that clients can cause: a virtual table index whose shadow
-    /// tables are inconsistent, and a schema whose <c>sqlite_sequence</c> is not SQLite's own.
+    /// tables are inconsistent, and a schema whose <c>sqlite_sequence</c> is not SQLite's own. Also excludes a schema
+    /// that cannot be parsed (<see cref="IsNotUnderstood"/>).
     /// </remarks>
     internal static bool IsCorruption(SqliteException failed) =>
         failed.Code is not (ResultCode.CorruptVirtualTable or ResultCode.CorruptSequence)
@@ -86,7 +88,8 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     }
 
     /// <summary>
-    /// Returns the known corruption, if any. Checks the file first if an error has suggested corruption.
+    /// Returns the known corruption, if any. Checks the file first if an error has suggested corruption, unless a check
+    /// within <see cref="RecheckInterval"/> found none.
     /// </summary>
     internal string? Find()
     {

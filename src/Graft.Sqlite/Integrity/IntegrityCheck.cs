@@ -27,7 +27,7 @@ internal static class IntegrityCheck
     ) => FaultsOf(connection, check, imported, maxFaults: 1).FirstOrDefault();
 
     /// <summary>
-    /// Returns the first problem that SQL rules 1 and 2 find in a loaded database. This behavior must not change.
+    /// Returns the first problem that SQL rule sets 1 and 2 find in a loaded database. This behavior must not change.
     /// </summary>
     /// <param name="connection">The database.</param>
     /// <param name="opensAll">

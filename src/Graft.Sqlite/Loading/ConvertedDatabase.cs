@@ -5,10 +5,10 @@ using Graft.Storage;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A database that is converted before it is written to the log, to use Graft's page layout (<see cref="OwnPages"/>) or
-/// to rebuild inconsistent indexes (<see cref="IndexRepair"/>). Otherwise every node would run the conversion at the
-/// upload's last entry and apply nothing else meanwhile, and older rule sets would renumber rows or leave the indexes
-/// as they are. Disposing the stream deletes the file.
+/// A database that is converted before it is written to the log: to decompress it, to use Graft's page layout
+/// (<see cref="OwnPages"/>) or to rebuild inconsistent indexes (<see cref="IndexRepair"/>). Otherwise every node would
+/// run the page or index conversion at the upload's last entry and apply nothing else meanwhile, and older rule sets
+/// would renumber rows or leave the indexes as they are. Disposing the stream deletes the file.
 /// </summary>
 internal sealed class ConvertedDatabase : PlainStream
 {

@@ -145,7 +145,8 @@ public sealed class DatabaseFile : IDisposable
 
     /// <summary>
     /// Returns the error with which nodes of this release would reject the file in
-    /// <see cref="SqliteDatabase.LoadAsync"/>, or null if they would accept it.
+    /// <see cref="SqliteDatabase.LoadAsync"/>, or null if they would accept it. Inconsistent indexes are also reported,
+    /// although a load first tries to rebuild them.
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
     public string? FindRefusal() => Wrap(() => LoadedDatabase.Refuse(_connection, SqlRules.Newest));

@@ -54,7 +54,9 @@ internal static class LoadedDatabase
         }
     }
 
-    /// <summary>Copies Graft's internal rows into the incoming state.</summary>
+    /// <summary>
+    /// Copies Graft's internal rows into the incoming state, the file that will replace the database.
+    /// </summary>
     /// <param name="factory">Opens the incoming state.</param>
     /// <param name="files">The directory with the prepared incoming state.</param>
     /// <param name="session">The database being replaced.</param>

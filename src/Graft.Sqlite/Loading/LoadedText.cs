@@ -23,7 +23,10 @@ internal sealed class LoadedText(WriterSession session)
     /// Returns the next statement, including any preceding text and the closing semicolon; empty after the last
     /// statement. The span is valid until the next call.
     /// </summary>
-    /// <remarks>A statement that exceeds SQLite's length limit is returned incomplete, and is the last one.</remarks>
+    /// <remarks>
+    /// A statement that exceeds the rule set's length limit may be returned incomplete. The caller must not read past
+    /// it.
+    /// </remarks>
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal ReadOnlySpan<byte> Next()
     {
@@ -52,7 +55,7 @@ internal sealed class LoadedText(WriterSession session)
         _window.AsSpan(_start, _end - _start).CopyTo(_window);
         (_start, _end) = (0, _end - _start);
 
-        // At least double the incomplete statement, because it is rescanned from its start.
+        // At least double the buffered bytes, because an incomplete statement is rescanned from its start.
         int wanted = _end + Math.Max(FillBytes, _end);
         while (_end < wanted && !_isAtEnd)
         {

@@ -42,7 +42,7 @@ internal sealed class StatementReader(TextReader text)
         }
     }
 
-    // At least doubles the incomplete statement, because it is rescanned from its start.
+    // At least doubles the buffered bytes, because an incomplete statement is rescanned from its start.
     private void Fill()
     {
         int kept = _end - _start;

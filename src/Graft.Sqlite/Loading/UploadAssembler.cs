@@ -88,7 +88,9 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         return null;
     }
 
-    /// <summary>Assembles the chunks into the incoming state and checks that database.</summary>
+    /// <summary>
+    /// Assembles the chunks into the incoming state (the file that will replace the database) and checks it.
+    /// </summary>
     /// <returns>
     /// The reason for rejecting the database, which is the same on every node; null if the database is ready for the
     /// commit to install.

@@ -7,7 +7,8 @@ namespace Graft.Sqlite;
 internal sealed record CommonTable(CommonTables Scope, IReadOnlyList<byte[]> Columns, int Body)
 {
     /// <summary>
-    /// The cached cost in a context where no surrounding name expands to more than one word; null if not yet computed.
+    /// The cached cost in a context where no surrounding name expands to more than one word (token); null if not yet
+    /// computed.
     /// </summary>
     internal Relation? Known { get; set; }
 

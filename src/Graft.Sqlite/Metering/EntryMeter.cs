@@ -26,7 +26,10 @@ internal sealed class EntryMeter
 
     internal long Left => Math.Max(0, _budget - Used);
 
-    /// <summary>Returns the maximum length of a string, blob or row at a level.</summary>
+    /// <summary>
+    /// Returns the maximum length of a string, blob or row at a level: 4 KiB at level 0, and four times as much at each
+    /// further level.
+    /// </summary>
     internal static int BytesAt(int level) => SmallestBytes << (2 * level);
 
     /// <summary>

@@ -20,8 +20,8 @@ internal enum FunctionCost
     Paths,
 
     /// <summary>
-    /// Not allowed at any cost: the last digits of the result depend on the machine, so rows would differ between
-    /// nodes.
+    /// Not allowed in writes at any cost: the last digits of the result depend on the machine, so rows would differ
+    /// between nodes. For queries in interactive transactions, see <see cref="RecordedFunctionResults"/>.
     /// </summary>
     Forbidden,
 }

@@ -5,7 +5,8 @@ namespace Graft.Sqlite;
 /// <param name="Columns">The columns, from left to right.</param>
 /// <param name="Others">Other names by which a column may be referenced, such as the text of its expression.</param>
 /// <param name="IsPartial">
-/// Whether some columns are not listed because a <c>*</c> stands for them. Each of those counts as one word.
+/// Whether <paramref name="Columns"/> is incomplete, as for a table or a <c>SELECT *</c>. A column that is not in
+/// <paramref name="Others"/> either counts as one word.
 /// </param>
 internal sealed record Relation(
     SqlCost Cost,

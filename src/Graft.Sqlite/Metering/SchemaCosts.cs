@@ -21,7 +21,9 @@ internal sealed class SchemaCosts
     /// The schema objects, in an order that is the same on every node. The order matters: if views reference each other
     /// in a cycle, the first one costs less.
     /// </param>
-    /// <param name="isExact">As for <see cref="SqlMeasure"/>.</param>
+    /// <param name="isExact">
+    /// Whether to tokenize and resolve names exactly as SQLite does (<see cref="SqlMeasure"/>).
+    /// </param>
     /// <param name="isBounded">See <see cref="IsBounded"/>.</param>
     internal SchemaCosts(IReadOnlyList<SchemaObject> objects, bool isExact = false, bool isBounded = false)
     {
@@ -96,7 +98,10 @@ internal sealed class SchemaCosts
     /// </summary>
     internal int LongestText { get; }
 
-    /// <summary>The length in bytes of the longest literal, if it is long enough to matter; otherwise zero.</summary>
+    /// <summary>
+    /// The length in bytes of the longest literal in the definitions that exceed the lowest value length limit; zero if
+    /// there is none.
+    /// </summary>
     internal int LongestLiteral { get; }
 
     /// <summary>Like <see cref="LongestLiteral"/>, but for tokens of any kind.</summary>

@@ -32,7 +32,9 @@ internal readonly record struct SqlCost(long Work, long Words, int Tables, int D
     /// <summary>The frames of the triggers that a statement fires; null if their memory isn't limited.</summary>
     internal TriggerFrames? Frames { get; init; }
 
-    /// <summary>The minimum value length limit, in bytes, that the statement runs with at any level.</summary>
+    /// <summary>
+    /// The minimum value length limit, in bytes, that the statement runs with at any level of <see cref="EntryMeter"/>.
+    /// </summary>
     internal int MinValueBytes { get; init; }
 
     /// <summary>Combines this cost with that of another piece at the same nesting level.</summary>

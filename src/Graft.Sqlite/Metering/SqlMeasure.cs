@@ -200,7 +200,8 @@ internal sealed class SqlMeasure(bool isExact = false)
     }
 
     // A literal row is about as long as its SQL text. Without this estimate, a row made of several strings would be
-    // found to exceed the level's length limit only when written, forcing a retry of the whole entry.
+    // found to exceed the current value length limit (EntryMeter) only when written, forcing a retry of the whole
+    // entry.
     private int LongestRow(ReadOnlySpan<byte> sql)
     {
         int longest = 0;
@@ -487,7 +488,7 @@ internal sealed class SqlMeasure(bool isExact = false)
             return SqlCost.Table;
         }
 
-        // The limit is per statement, so a chain of views multiplies it.
+        // DepthMax applies per statement, so a chain of views multiplies the depth. Hence the additional stack check.
         if (_nesting == DepthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
             return SqlCost.Table with { Depth = DepthMax };

@@ -139,7 +139,7 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule
 
     private sealed class Cost(string shape, bool isWrite)
     {
-        // Histogram buckets per doubling. The range is one microsecond to about 15 minutes.
+        // Histogram buckets per doubling. The range is one microsecond to about 18 minutes.
         private const int PerOctave = 4;
 
         private readonly int[] _counts = new int[30 * PerOctave];

@@ -3,7 +3,7 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>A place in SQL that changes rows of a table, and may therefore fire triggers.</summary>
-/// <param name="Table">The table's folded name.</param>
+/// <param name="Table">The table's case-folded name.</param>
 /// <param name="Operation">The kind of change.</param>
 /// <param name="Replaces">Whether conflicts are resolved by <c>REPLACE</c>, which deletes rows.</param>
 internal readonly record struct TableWrite(string Table, RowOperation Operation, bool Replaces = false)
@@ -35,7 +35,7 @@ internal readonly record struct TableWrite(string Table, RowOperation Operation,
         : tokens.Is(sql, at, "DELETE"u8) ? RowOperation.Delete
         : null;
 
-    /// <summary>Returns the folded name of the table at a token, without the schema name and quotes.</summary>
+    /// <summary>Returns the case-folded name of the table at a token, without the schema name and quotes.</summary>
     internal static string NameAt(ReadOnlySpan<byte> sql, SqlTokens tokens, int at)
     {
         at += tokens.Is(sql, at + 1, "."u8) ? 2 : 0;

@@ -11,7 +11,7 @@ namespace Graft.Sqlite;
 /// <param name="distinctWords">The total size in words of one frame per trigger.</param>
 internal sealed class TriggerFrames(IReadOnlyList<long> wordsByDepth, bool isComplete, long distinctWords)
 {
-    /// <summary>The depth limit of every connection.</summary>
+    /// <summary>The trigger depth limit of every connection, unless it is lowered for a statement.</summary>
     internal const int DepthMax = 1_000;
 
     /// <summary>
@@ -22,7 +22,9 @@ internal sealed class TriggerFrames(IReadOnlyList<long> wordsByDepth, bool isCom
     // An estimate that covers a register (struct Mem in SQLite's vdbeInt.h) and a share of the frame's header.
     private const int RegisterBytes = 64;
 
-    /// <summary>The words of all frames; <see cref="long.MaxValue"/> if the triggers can be nested further.</summary>
+    /// <summary>
+    /// The total size in words of all frames; <see cref="long.MaxValue"/> if the triggers can be nested further.
+    /// </summary>
     internal long TotalWords => isComplete ? wordsByDepth[^1] : long.MaxValue;
 
     /// <summary>The words that the value length limit must allow for, in addition to the statement's own.</summary>

@@ -47,7 +47,7 @@ internal sealed class TriggerGraph
 
     /// <summary>Counts the frames of a statement at each nesting depth.</summary>
     /// <param name="sql">The statement.</param>
-    /// <param name="ownWords">The words of the statement, excluding triggers.</param>
+    /// <param name="ownWords">The size of the statement (<see cref="SqlCost.Words"/>), excluding triggers.</param>
     /// <param name="compiled">
     /// The writes that SQLite compiled for the statement. Foreign key actions for other writes are ignored.
     /// </param>

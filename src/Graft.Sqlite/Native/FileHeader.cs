@@ -3,7 +3,8 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The header of a file object that SQLite allocates for our VFS. The underlying VFS's file object follows it.
+/// The header of a file object that SQLite allocates for one of our VFSs. For a <see cref="SqliteVfs"/>, the underlying
+/// VFS's file object follows the header.
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal unsafe struct FileHeader
@@ -14,7 +15,10 @@ internal unsafe struct FileHeader
     /// <summary>SQLite's own field, and the only one that we access in the underlying VFS's file object.</summary>
     internal FileMethods* Methods;
 
-    /// <summary>A handle to the <see cref="SqliteVfs"/> or the <see cref="DiskVfsFile"/>.</summary>
+    /// <summary>
+    /// A handle to the managed object that owns the file, such as a <see cref="SqliteVfs"/> or a
+    /// <see cref="DiskVfsFile"/>.
+    /// </summary>
     internal nint Owner;
 
     /// <summary>The open flags that identify the file's type.</summary>

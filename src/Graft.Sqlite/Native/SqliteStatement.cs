@@ -110,7 +110,9 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
         return name.IsEmpty || name[0] == (byte)'?' ? default : name[1..];
     }
 
-    /// <summary>Returns a parameter's name with its prefix character; null if it is unnamed.</summary>
+    /// <summary>
+    /// Returns a parameter's name with its prefix character, such as <c>:a</c> or <c>?2</c>; null for a bare <c>?</c>.
+    /// </summary>
     internal string? FullParameterName(int position)
     {
         ReadOnlySpan<byte> name = SqliteLibrary.Span(_library.ParameterName(_handle, position));

@@ -6,7 +6,8 @@ namespace Graft.Sqlite;
 /// <summary>Runs a query on a reader that holds a snapshot.</summary>
 internal static class QueryRun
 {
-    // A SQL function cannot be interrupted, so its cost is capped at about ten seconds.
+    // A SQL function cannot be interrupted, so the total cost of a query's metered calls is capped at about ten
+    // seconds.
     private const long FunctionStepsMax = 400_000_000;
     private const long FunctionStepsPerSecond = 40_000_000;
 

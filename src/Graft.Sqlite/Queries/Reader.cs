@@ -3,8 +3,8 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A connection that reads one generation of the database. It has its own large-stack thread, because SQLite compiles
-/// recursively.
+/// A connection that reads one generation (file) of the database. It has its own large-stack thread, because SQLite
+/// compiles recursively.
 /// </summary>
 internal sealed class Reader : IDisposable
 {

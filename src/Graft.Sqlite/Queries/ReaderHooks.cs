@@ -42,7 +42,9 @@ internal sealed unsafe class ReaderHooks : IDisposable
 
     internal ReadAuthorizer Authorizer { get; } = new();
 
-    /// <summary>Whether the query must stop because it blocks a WAL checkpoint.</summary>
+    /// <summary>
+    /// Whether the query must stop because it blocks a WAL checkpoint, or because <see cref="Abort"/> was called.
+    /// </summary>
     internal bool BlocksCheckpoint => _isAborted || (_blocksCheckpoint && _time.GetTimestamp() >= _graceEnd);
 
     /// <summary>Whether other queries are waiting for this reader.</summary>

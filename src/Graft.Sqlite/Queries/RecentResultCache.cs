@@ -7,7 +7,8 @@ namespace Graft.Sqlite;
 /// the commands.
 /// </summary>
 /// <remarks>
-/// One thread writes, and any thread may read. Large results are not kept, because they consist of rows.
+/// One thread writes, and any thread may read. Results over 1 KiB usually consist of rows and are not kept, even if
+/// they include a failure.
 /// </remarks>
 internal sealed class RecentResultCache
 {
@@ -25,7 +26,9 @@ internal sealed class RecentResultCache
         Volatile.Write(ref _indexes[slot], index.Value);
     }
 
-    /// <summary>Returns an entry's failure; null if the entry succeeded or its result is no longer kept.</summary>
+    /// <summary>
+    /// Returns an entry's failure; null if the entry succeeded, or if its result is too old or too large to be kept.
+    /// </summary>
     internal SqlFailure? FindFailure(LogIndex index)
     {
         int slot = (int)(index.Value % Kept);

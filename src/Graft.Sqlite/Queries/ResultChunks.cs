@@ -46,7 +46,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
         }
     }
 
-    /// <summary>Adds a chunk, waiting for the consumer if the queue is full.</summary>
+    /// <summary>Adds a chunk. If the queue is full, waits for the consumer or spills the chunk to disk.</summary>
     internal void Add(byte[] chunk, ReaderHooks query)
     {
         lock (_ready)

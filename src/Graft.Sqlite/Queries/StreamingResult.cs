@@ -60,7 +60,7 @@ internal sealed class StreamingResult(
         {
             await running;
         }
-#pragma warning disable CA1031 // Any error was already reported to the consumer.
+#pragma warning disable CA1031 // The consumer has already seen any error, or has stopped reading.
         catch (Exception)
 #pragma warning restore CA1031
         { }

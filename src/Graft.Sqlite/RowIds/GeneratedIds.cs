@@ -15,8 +15,8 @@ internal sealed class GeneratedIds
     private const int DistanceMin = 256;
     private const int DistanceMax = 1 << 16;
 
-    // A rowid further away than this was specified explicitly by a statement, which may have been rolled back.
-    // Allocation does not continue from such a rowid.
+    // A rowid that a log entry inserted more than this far above the highest known rowid was specified explicitly by a
+    // statement, which may have been rolled back. Allocation does not continue from such a rowid.
     private const int FollowedMax = 1 << 20;
 
     // The distance grows if more than one in MissedShare transactions still conflicts, once at least BegunMin
@@ -86,7 +86,8 @@ internal sealed class GeneratedIds
     }
 
     /// <summary>
-    /// Returns the folded names of the tables in which a plain insert could take a transaction's rowid.
+    /// Returns the case-folded names of the tables in which an insert outside an interactive transaction could take an
+    /// open transaction's rowid.
     /// </summary>
     /// <returns>Null if there are none.</returns>
     internal List<string>? FindContested()
@@ -125,7 +126,7 @@ internal sealed class GeneratedIds
                 floor = applied;
             }
 
-            // Plain writes can take the rowids just above the highest at any time.
+            // Writes outside interactive transactions can take the rowids just above the highest at any time.
             if (known.Wary > 0 && isFirst)
             {
                 floor += share.RandomOffset(known.Distance);

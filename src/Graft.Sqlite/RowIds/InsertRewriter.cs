@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Rewrites the INSERT statements of a call so that they get their rowids from <c>graft_id</c>. Each item is rewritten
-/// just before it runs, because earlier items may change the tables.
+/// Rewrites the INSERT statements in one call of an interactive transaction so that they get their rowids from
+/// <c>graft_id</c>. Each item (SQL text) is rewritten just before it runs, because earlier items may change the tables.
 /// </summary>
 /// <param name="find">Looks up a table by case-folded name in the current schema.</param>
 internal sealed class InsertRewriter(Func<string, InsertTarget?> find)

@@ -282,7 +282,7 @@ internal sealed class InsertText(Func<string, InsertTarget?> find)
         }
     }
 
-    // A value that cannot be NULL is left unchanged.
+    // Makes a NULL rowid value use graft_id. A value that starts with a number or a string literal is left unchanged.
     private bool TryWriteValue(ReadOnlySpan<byte> sql, int first, int last, string call)
     {
         _hasOwnIds |= first != last || !_tokens.Is(sql, first, "NULL"u8);

@@ -9,6 +9,6 @@ namespace Graft.Sqlite;
 internal static class PragmaFunctions
 {
     /// <summary>Returns the text that precedes <c>pragma_NAME</c>.</summary>
-    /// <param name="rules">The rule set of a replicated decision; null for any other query.</param>
+    /// <param name="rules">The active rule set if the result affects a replicated decision; otherwise null.</param>
     internal static string Qualifier(SqlRules? rules) => rules is { QualifiesPragmaFunctions: false } ? "" : "temp.";
 }

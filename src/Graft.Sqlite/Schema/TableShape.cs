@@ -11,7 +11,7 @@ internal static class TableShape
     /// </summary>
     /// <param name="connection">The database.</param>
     /// <param name="table">The table's name.</param>
-    /// <param name="rules">The rule set of a replicated decision; null for any other use.</param>
+    /// <param name="rules">The active rule set if the result affects a replicated decision; otherwise null.</param>
     internal static string? RowIdOf(SqliteConnection connection, string table, SqlRules? rules = null)
     {
         string schema = PragmaFunctions.Qualifier(rules);

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Holds an item's parameter values and binds them to the item's statements in order.</summary>
+/// <summary>
+/// Holds the parameter values of one item (SQL text) of a request, and binds them to the item's statements in order.
+/// </summary>
 internal sealed class ParameterBinder(SqlErrors errors)
 {
     // A client that expects a single SQLite connection must see the last_insert_rowid() and changes() of its earlier

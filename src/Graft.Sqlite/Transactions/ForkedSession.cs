@@ -1,6 +1,9 @@
 namespace Graft.Sqlite;
 
-/// <summary>A fork of the database and the writer session on that fork, reused by successive transactions.</summary>
+/// <summary>
+/// A fork (private, writable snapshot) of the database and the writer session on that fork, reused by successive
+/// transactions.
+/// </summary>
 /// <param name="store">The store that created the fork.</param>
 /// <param name="fork">The fork.</param>
 internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable

@@ -4,8 +4,8 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The engine that the cluster has agreed on, as of this node's applied log, and the engines that the nodes were
-/// started with (docs/internals/sqlite.md, section 13).
+/// The engine (SQLite library, settings and rule set) that the cluster has agreed on, as of this node's applied log,
+/// and the offers: the engines that the nodes were started with (docs/internals/sqlite.md, section 13).
 /// </summary>
 internal sealed class ClusterEngineConfig(Engines engines)
 {
@@ -69,7 +69,7 @@ internal sealed class ClusterEngineConfig(Engines engines)
         connection.Execute($"DELETE FROM _graft_setting WHERE name LIKE '{OfferPrefix}%'");
     }
 
-    /// <summary>Loads the agreed engine and the offers from an opened state.</summary>
+    /// <summary>Loads the agreed engine and the nodes' engine offers from an opened database.</summary>
     internal void Read(SqliteConnection connection)
     {
         _inForce = Setting(connection, FingerprintSetting) is { } value

@@ -16,8 +16,8 @@ internal sealed class EngineUpgrade(
 )
 {
     /// <summary>
-    /// Prepares the incoming state. No transaction may be open, because SQLite cannot copy a database during a write
-    /// transaction.
+    /// Prepares the incoming state, the copy that will replace the database. No transaction may be open, because SQLite
+    /// cannot copy a database during a write transaction.
     /// </summary>
     /// <param name="next">The new engine.</param>
     /// <param name="fingerprint">The new engine's fingerprint.</param>

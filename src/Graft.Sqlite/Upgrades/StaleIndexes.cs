@@ -8,7 +8,10 @@ internal static class StaleIndexes
         "SELECT DISTINCT tbl_name FROM sqlite_master WHERE instr(lower(sql), 'substr')>0"
         + " AND type IN ('table', 'index') ORDER BY tbl_name";
 
-    /// <summary>Rebuilds the affected indexes, because a row that is missing from an index cannot be deleted.</summary>
+    /// <summary>
+    /// Rebuilds the affected indexes, because a row that is missing from an index cannot be deleted. Also turns off FTS
+    /// automerge if the new rule set requires that.
+    /// </summary>
     /// <param name="connection">
     /// The database. The connection has SQLite's built-in <c>substr</c>, which matches <see cref="SubstringFunction"/>
     /// when the value limit is SQLite's default.

@@ -87,14 +87,14 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     internal string Name { get; }
 
     /// <summary>
-    /// Whether any file operation has ever failed. Later errors may then be caused by this machine rather than by the
-    /// statement.
+    /// Whether an open, read, write, truncate or fsync has ever failed, or a callback has thrown. Later errors may then
+    /// be caused by this machine rather than by the statement.
     /// </summary>
     internal bool SawFailure { get; private set; }
 
     /// <summary>
-    /// Whether an fsync has ever failed. The data may be lost, and a retry would falsely report success
-    /// (docs/internals/sqlite.md, J4).
+    /// Whether an fsync of a database or WAL file has ever failed. The data may be lost, and a retry would falsely
+    /// report success (docs/internals/sqlite.md, J4).
     /// </summary>
     internal bool FlushFailed { get; private set; }
 
@@ -426,8 +426,8 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         {
             SqliteVfs vfs = Of(file);
 
-            // Only queries are limited. Loading a database through the log may need a temporary file too, and that must
-            // succeed on all nodes.
+            // Only queries and open interactive transactions are limited. Loading a database through the log may need a
+            // temporary file too, and that must succeed on all nodes.
             if (
                 file->OwnName != null
                 && offset + count > file->Taken

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>
 /// Tracks the gaps in <c>AUTOINCREMENT</c> tables: rowids below the last one that were never used. Transactions can
 /// commit in a different order than they were given rowids, so an open transaction may still hold a rowid in a gap.
-/// Every other rowid below the last one has been used and is never reused.
+/// Every rowid below the last one that is not in a tracked gap counts as used, and is never reused.
 /// </summary>
 /// <remarks>The gaps are stored in the database, because all nodes must decide identically.</remarks>
 /// <param name="session">The writer session.</param>

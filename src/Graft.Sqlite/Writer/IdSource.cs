@@ -111,7 +111,7 @@ internal sealed unsafe class IdSource : IDisposable
         _gaps.Keep();
     }
 
-    /// <summary>Begins a call.</summary>
+    /// <summary>Begins a call (one request) of an interactive transaction.</summary>
     /// <param name="ids">The rowids to replay, or the list in which to record new ones.</param>
     /// <param name="isAgain">Whether this is a replay.</param>
     /// <param name="share">

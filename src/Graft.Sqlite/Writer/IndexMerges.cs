@@ -3,8 +3,8 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Manages the <c>automerge</c> setting that FTS3 and FTS4 indexes cache from a row of their <c>_stat</c> table.
-/// Automerge is off in every Graft database.
+/// Manages the <c>automerge</c> setting that FTS3 and FTS4 indexes cache from a row of their <c>_stat</c> table. From
+/// SQL rule set 3 on, automerge is off in every Graft database (<see cref="SqlRules.MergesByCommand"/>).
 /// </summary>
 /// <remarks>
 /// An index that has merged segments but not yet loaded the setting does so at COMMIT (fts3SyncMethod in SQLite's

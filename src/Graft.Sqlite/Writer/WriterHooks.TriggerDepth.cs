@@ -28,7 +28,7 @@ internal sealed unsafe partial class WriterHooks
 
     /// <summary>
     /// Lowers the trigger depth limit once the trigger frames that a statement has entered total more than
-    /// <paramref name="afterWords"/> words.
+    /// <paramref name="afterWords"/> words (<see cref="SqlCost.Words"/>).
     /// </summary>
     /// <remarks>
     /// SQLite traces the start of each trigger and foreign key action, and identifies the running statement (OP_Init in

@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The callbacks of the single writer connection: the entry's random generator, the authorizer, the step budget, and
-/// the update and WAL hooks.
+/// The callbacks of a writer connection, on the database or on a transaction's fork: the entry's random generator, the
+/// authorizer, the step budget, and the update and WAL hooks.
 /// </summary>
 /// <remarks>No exception escapes a callback, because SQLite's native frames cannot be unwound.</remarks>
 internal sealed unsafe partial class WriterHooks : IDisposable

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>The session of the single connection that writes an open generation of the database.</summary>
+/// <summary>
+/// The session of the single connection that writes a database file, or a transaction's fork of that file.
+/// </summary>
 internal sealed class WriterSession : IDisposable
 {
     /// <summary>The SQL that creates Graft's internal tables.</summary>
