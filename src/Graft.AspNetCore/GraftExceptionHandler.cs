@@ -10,7 +10,10 @@ namespace Graft.AspNetCore;
 /// <list type="table">
 /// <item><term>400</term><description>The command is invalid and can't be stored. Nothing was
 /// applied.</description></item>
-/// <item><term>409</term><description>A concurrent change came first, or the session has expired.</description></item>
+/// <item>
+/// <term>409</term><description>A membership change was refused, for example because a concurrent change came first, or
+/// the session has expired.</description>
+/// </item>
 /// <item><term>413</term><description>The command is too large. Nothing was applied.</description></item>
 /// <item><term>503</term><description>Nothing was applied. The request can be retried, after <c>Retry-After</c> if the
 /// response has that header.</description></item>
@@ -45,7 +48,9 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
         return true;
     }
 
-    /// <summary>Whether an exception maps to a status. All others are bugs and remain internal server errors.</summary>
+    /// <summary>
+    /// Whether an exception maps to a status. All others are left to the application's error handling.
+    /// </summary>
     internal static bool CanHandle(Exception failure) => StatusOf(failure) is not null;
 
     private static int? StatusOf(Exception failure) =>
@@ -55,7 +60,8 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
             UnknownOutcomeException => StatusCodes.Status504GatewayTimeout,
             MembershipRefusedException or SessionExpiredException => StatusCodes.Status409Conflict,
 
-            // The form these errors take when another node forwarded the call.
+            // A forwarded call reports an expired session in this form. So does group creation, for members that
+            // changed meanwhile.
             RejectedException { Reason: RejectReason.SessionExpired or RejectReason.MembersRefused } =>
                 StatusCodes.Status409Conflict,
             RejectedException { Reason: RejectReason.AnswerForgotten } => StatusCodes.Status504GatewayTimeout,

@@ -40,8 +40,8 @@ public sealed record ClientOptions
     public TimeSpan OutagePatience { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>
-    /// Gets how long the cluster keeps this client's session after the client's last call. An unknown outcome can be
-    /// resolved until then. Must be at least one second.
+    /// Gets how long the cluster keeps this client's session after the client's last write or keep-alive. An unknown
+    /// outcome can be resolved until then. Must be at least one second.
     /// </summary>
     /// <remarks>The cluster keeps up to 16,384 sessions at a time.</remarks>
     public TimeSpan SessionLifetime { get; init; } = TimeSpan.FromMinutes(10);
@@ -52,7 +52,10 @@ public sealed record ClientOptions
     /// </summary>
     public TimeSpan BackOffMin { get; init; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Gets the maximum delay between two attempts. Must be at least <see cref="BackOffMin"/>.</summary>
+    /// <summary>
+    /// Gets the maximum delay between two attempts, before jitter is applied. Must be at least
+    /// <see cref="BackOffMin"/>.
+    /// </summary>
     public TimeSpan BackOffMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>

@@ -367,8 +367,8 @@ public sealed class GraftClient : IAsyncDisposable
     /// <param name="cancellation">Cancels the wait, but not the skip.</param>
     /// <returns>The log index of the skip command.</returns>
     /// <exception cref="RejectedException">
-    /// The entry was not skipped (<see cref="RejectReason.SkipRefused"/>), because the leader is not halted at that
-    /// entry.
+    /// The entry was not skipped. With <see cref="RejectReason.SkipRefused"/>, the leader is not halted at that entry,
+    /// or another node got past the entry.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The entry may still be skipped. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>

@@ -9,7 +9,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 {
     /// <summary>
     /// The number of consecutive redirects that are followed without a delay. More redirects mean that the nodes
-    /// disagree about the leader (regression test L09 in the bug museum).
+    /// disagree about the leader (known bug L09 in docs/internals/museum.md).
     /// </summary>
     private const int RedirectsMax = 3;
 
@@ -119,7 +119,9 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         throw fate.GiveUp(options.Group, name);
     }
 
-    /// <summary>Queries the nodes one at a time until one of them knows the group's leader.</summary>
+    /// <summary>
+    /// Queries the nodes one at a time until one of them names a leader that this client can try directly.
+    /// </summary>
     /// <returns>Null if the deadline passed first.</returns>
     internal async ValueTask<Discovery?> DiscoverAsync(Deadline deadline, CancellationToken cancellation)
     {

@@ -6,8 +6,9 @@ namespace Graft.Consensus;
 /// <remarks>
 /// A build enables at most one: <c>-p:PlantedBug=VoteGivenTwice</c> generates the constant <c>Id</c>. In a normal build
 /// all of these constants are false and the compiler removes the code. A build with an injected bug can't be packed.
-/// Codes such as A03 refer to the catalog of known bugs in docs/internals/museum.md, which gives their sources. Where
-/// no cataloged bug matches, a thesis section names the violated rule.
+/// Codes such as A03 refer to the catalog of known bugs (docs/internals/museum.md); the tests in
+/// tests/Graft.Consensus.Tests/Museum give the sources. Where no cataloged bug matches, a thesis section names the
+/// violated rule.
 /// </remarks>
 internal static partial class Planted
 {
@@ -28,7 +29,7 @@ internal static partial class Planted
     internal const bool PreVoteCountsAsContact = Id == nameof(PreVoteCountsAsContact); // B04
     internal const bool TimeoutNotRandom = Id == nameof(TimeoutNotRandom); // A13
     internal const bool NoQuorumCheck = Id == nameof(NoQuorumCheck); // B07
-    internal const bool NoNoOp = Id == nameof(NoNoOp); // D01 twin
+    internal const bool NoNoOp = Id == nameof(NoNoOp); // related to D01
 
     // Replication and durability.
     internal const bool PreviousNotChecked = Id == nameof(PreviousNotChecked); // thesis §3.5

@@ -102,8 +102,8 @@ public sealed class RaftOptions
 
     /// <summary>
     /// The idle time after which a leader quiesces the group and stops sending heartbeats
-    /// (<see cref="RaftCore.IsResting"/>). Null disables quiescence. Set this only if the host monitors peer liveness
-    /// itself.
+    /// (<see cref="RaftCore.IsResting"/>). May be zero. Null disables quiescence. Set this only if the host monitors
+    /// peer liveness itself.
     /// </summary>
     public TimeSpan? RestAfter { get; init; }
 

@@ -10,8 +10,9 @@ namespace Graft.Coordination;
 /// <remarks>
 /// A paused process may briefly continue after another has replaced it. So send the token with each change, and store
 /// the highest one with the data: <c>UPDATE invoice SET state = @state, fence = @fence WHERE id = @id AND fence &lt;=
-/// @fence</c>. A cluster never issues the same token twice for one name, even after recovery from a lost quorum, and a
-/// cluster that is bootstrapped later starts with higher tokens.
+/// @fence</c>. A cluster never issues the same token twice for one lock, semaphore slot or leader service, even after
+/// recovery from a lost quorum, unless that recovery warns that log indexes will be reused. A cluster that is
+/// bootstrapped later starts with higher tokens.
 /// </remarks>
 /// <param name="Value">
 /// A positive value that is exactly representable in a <c>BIGINT</c> and in a JavaScript number.

@@ -4,8 +4,11 @@ using Graft.Client;
 
 namespace Graft.Data;
 
-/// <summary>A batch of commands that are sent to the cluster in one request.</summary>
-/// <remarks>Outside a transaction, the batch is atomic.</remarks>
+/// <summary>A batch of commands that are normally sent to the cluster in one request.</summary>
+/// <remarks>
+/// Outside a transaction, the batch is atomic, unless it is divided by <c>BEGIN</c>, <c>COMMIT</c> or <c>ROLLBACK</c>
+/// statements.
+/// </remarks>
 public sealed class GraftBatch : DbBatch
 {
     private readonly CommandRunner _runner = new();
@@ -85,7 +88,8 @@ public sealed class GraftBatch : DbBatch
 
     /// <summary>Executes the batch and returns a reader.</summary>
     /// <param name="cancellationToken">
-    /// Cancels the operation. A write that has already been sent is still awaited.
+    /// Cancels the operation. Outside a transaction, a write that has already been sent is still awaited. Within one,
+    /// canceling a running statement rolls back the transaction.
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">
@@ -99,7 +103,8 @@ public sealed class GraftBatch : DbBatch
     /// The behavior flags. Only <see cref="CommandBehavior.CloseConnection"/> has an effect.
     /// </param>
     /// <param name="cancellationToken">
-    /// Cancels the operation. A write that has already been sent is still awaited.
+    /// Cancels the operation. Outside a transaction, a write that has already been sent is still awaited. Within one,
+    /// canceling a running statement rolls back the transaction.
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">

@@ -8,7 +8,8 @@ namespace Graft.Data;
 
 /// <summary>One or more SQL statements to execute on a cluster.</summary>
 /// <remarks>
-/// Outside a transaction, the statements are atomic and take effect at most once, regardless of network failures.
+/// Outside a transaction, the statements take effect at most once, regardless of network failures. They are atomic,
+/// unless they are divided by <c>BEGIN</c>, <c>COMMIT</c> or <c>ROLLBACK</c> statements.
 /// </remarks>
 public sealed class GraftCommand : DbCommand
 {
@@ -124,7 +125,7 @@ public sealed class GraftCommand : DbCommand
 
     /// <summary>
     /// Cancels the command from another thread. The pending operation throws an
-    /// <see cref="OperationCanceledException"/>.
+    /// <see cref="OperationCanceledException"/>, unless a write has already taken effect or its outcome is unknown.
     /// </summary>
     public override void Cancel() => _runner.Cancel();
 
@@ -151,7 +152,8 @@ public sealed class GraftCommand : DbCommand
 
     /// <summary>Executes the command and returns a reader.</summary>
     /// <param name="cancellationToken">
-    /// Cancels the operation. A write that has already been sent is still awaited.
+    /// Cancels the operation. Outside a transaction, a write that has already been sent is still awaited. Within one,
+    /// canceling a running statement rolls back the transaction.
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">The command failed.</exception>
@@ -163,7 +165,8 @@ public sealed class GraftCommand : DbCommand
     /// The behavior flags. Only <see cref="CommandBehavior.CloseConnection"/> has an effect.
     /// </param>
     /// <param name="cancellationToken">
-    /// Cancels the operation. A write that has already been sent is still awaited.
+    /// Cancels the operation. Outside a transaction, a write that has already been sent is still awaited. Within one,
+    /// canceling a running statement rolls back the transaction.
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">The command failed.</exception>

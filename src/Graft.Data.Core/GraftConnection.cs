@@ -8,7 +8,7 @@ namespace Graft.Data;
 
 /// <summary>A connection to a Graft cluster, used like <c>SqliteConnection</c>.</summary>
 /// <remarks>
-/// Connections are lightweight: all those with the same connection string, or from the same
+/// Connections are lightweight: unless pooling is off, all those with the same connection string, or from the same
 /// <see cref="GraftDataSource"/>, share sockets. A connection executes its calls one at a time in the order in which
 /// they were made, even if earlier calls were not awaited. For concurrency, open several connections. Multiple readers
 /// may be open at once.
@@ -108,7 +108,10 @@ public sealed partial class GraftConnection : DbConnection
 
     private GraftConnectionStringBuilder Settings { get; set; } = new();
 
-    /// <summary>Opens the connection. The first connection of a data source waits until a node responds.</summary>
+    /// <summary>
+    /// Opens the connection. Waits until a node responds, unless one has responded on the shared sockets within the
+    /// last 5 seconds.
+    /// </summary>
     /// <exception cref="GraftSqlException">No node responded, or authentication failed.</exception>
     public override void Open() => SyncOverAsync.Wait(() => ConnectAsync(CancellationToken.None));
 

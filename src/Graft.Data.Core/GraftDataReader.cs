@@ -100,8 +100,8 @@ public sealed class GraftDataReader : DbDataReader
     public override string GetDataTypeName(int ordinal) => Rows().GetDataTypeName(ordinal);
 
     /// <summary>
-    /// Returns the type of a column's current value. For NULL, the type is inferred from the column's other values or
-    /// its declaration.
+    /// Returns the type of a column's current value. For NULL, returns the type of the last non-null value that this
+    /// method inspected in the column, or else infers the type from the column's declaration.
     /// </summary>
     /// <param name="ordinal">The zero-based column ordinal.</param>
     [return: DynamicallyAccessedMembers(

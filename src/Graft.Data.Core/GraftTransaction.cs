@@ -5,8 +5,8 @@ using Graft.Client;
 namespace Graft.Data;
 
 /// <summary>
-/// A transaction with optimistic concurrency control. It sees a snapshot of the database as of the start of the
-/// transaction, plus its own changes, and never blocks other clients.
+/// A transaction with optimistic concurrency control. It sees a snapshot of the database as of its first command, plus
+/// its own changes, and never blocks other clients.
 /// </summary>
 /// <remarks>
 /// <see cref="Commit"/> fails with <c>SqliteExtendedErrorCode</c> 517 if other writes have changed the results that the

@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Graft.DataProtection;
 
 /// <summary>Stores data protection keys and their revocations as entries of a replicated dictionary.</summary>
-/// <remarks>The framework calls the repository synchronously, but rarely: at startup and then once a day.</remarks>
+/// <remarks>
+/// The framework calls the repository synchronously, but rarely: typically at startup and then once a day.
+/// </remarks>
 internal sealed partial class GraftXmlRepository(IReplicatedDictionary<string, KeyElement> elements, ILogger logger)
     : IDeletableXmlRepository
 {

@@ -9,8 +9,8 @@ namespace Graft.EntityFrameworkCore;
 
 /// <summary>
 /// A batch of row changes saved as one write with a sequence number. The server rolls back the whole batch if a
-/// statement fails or changes an unexpected number of rows. The batch therefore needs no transaction, and is applied
-/// exactly once even if the response is lost.
+/// statement fails or changes an unexpected number of rows. The batch therefore needs no transaction, and is applied at
+/// most once even if the response is lost.
 /// </summary>
 internal sealed class GraftBatch(
     ModificationCommandBatchFactoryDependencies dependencies,

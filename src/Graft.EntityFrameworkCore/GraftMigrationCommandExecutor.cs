@@ -11,6 +11,8 @@ namespace Graft.EntityFrameworkCore;
 /// <summary>
 /// Sends all commands of a migration as one write. The migration and the history row are thus atomic, so a killed
 /// migrator leaves no partial migration. A single write also never conflicts with the writes of a running application.
+/// The exception is a command that suppresses the transaction: it runs alone, and splits the migration into several
+/// writes.
 /// </summary>
 internal sealed class GraftMigrationCommandExecutor(
     IExecutionStrategy strategy,

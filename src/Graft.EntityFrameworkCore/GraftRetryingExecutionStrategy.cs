@@ -8,7 +8,8 @@ namespace Microsoft.EntityFrameworkCore;
 
 /// <summary>
 /// An execution strategy that retries operations that the cluster rejected or that hit a conflict, neither of which has
-/// any effect. An operation with an unknown outcome is not retried, so nothing is written twice.
+/// any effect. An operation with an unknown outcome is not retried, unless <c>InTransactionAsync</c> has established
+/// that the commit was not applied, so nothing is written twice.
 /// </summary>
 public class GraftRetryingExecutionStrategy : ExecutionStrategy
 {
@@ -77,7 +78,7 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
         && (failed.IsTransient || (failed.IsOutcomeUnknown && _isKnownNotApplied));
 
     /// <summary>
-    /// Returns true only if the response to a commit was lost and the outcome could not be determined in time.
+    /// Returns true only if the outcome of a write, such as a commit, is unknown.
     /// </summary>
     /// <param name="exception">The exception that the operation threw.</param>
     protected override bool ShouldVerifySuccessOn(Exception exception)

@@ -77,8 +77,8 @@ public sealed record EndpointOptions
     public int ClientConnectionsMax { get; init; } = 1024;
 
     /// <summary>
-    /// The maximum number of concurrent node connections, counted separately from clients. Each other node needs three,
-    /// and a few more during snapshot transfers. The default is 256.
+    /// The maximum number of concurrent inbound connections from nodes, counted separately from clients. Each other
+    /// node needs two, for Raft messages and for calls, and a few more during snapshot transfers. The default is 256.
     /// </summary>
     public int NodeConnectionsMax { get; init; } = 256;
 

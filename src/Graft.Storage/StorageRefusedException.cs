@@ -1,8 +1,8 @@
 namespace Graft.Storage;
 
 /// <summary>
-/// Thrown when a data directory belongs to another node, has a newer format, is in use, or contains more than the
-/// configured sizes allow. No data was lost.
+/// Thrown when a data directory belongs to another node, has a newer format, has a missing or corrupt identity, is in
+/// use, fails the disk self-test, or contains more than the configured sizes allow. The refused operation lost no data.
 /// </summary>
 public sealed class StorageRefusedException : Exception
 {

@@ -3,7 +3,8 @@ using System.Net.Sockets;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The commands that users run alongside the application with <c>graft exec</c>. Single-threaded and non-blocking.
+/// The commands that users run alongside the application with <c>graft exec</c>. Used by one thread, which never waits
+/// for a command: each client is served on a separate thread.
 /// </summary>
 internal sealed class ExecCommands
 {

@@ -38,7 +38,9 @@ internal sealed class ProgramCalls
         _log = log;
     }
 
-    /// <summary>The number of system calls that were rejected.</summary>
+    /// <summary>
+    /// The number of system calls that were rejected because they would modify a database in an unsupported way.
+    /// </summary>
     internal long Refused { get; private set; }
 
     internal void Handle(in Notification call)
@@ -398,7 +400,7 @@ internal sealed class ProgramCalls
         return isFound;
     }
 
-    // Returns the database whose file the call would replace, delete or truncate, if any.
+    // Returns the database whose file the call would replace, delete, truncate or hard-link, if any.
     private DatabaseFiles? FindAffectedDatabase(in Notification call)
     {
         const ulong FollowLink = 0x400;

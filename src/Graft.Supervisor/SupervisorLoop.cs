@@ -3,12 +3,14 @@ using System.Net.Sockets;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The single thread that handles the application's system calls and communicates with the node. The loop blocks only
-/// while waiting for the next event. Commits allocate nothing, so they are not delayed by garbage collection.
+/// The single thread that handles the application's system calls and communicates with the node. While the application
+/// runs, the loop blocks only on local file I/O and while waiting for the next event. Typical commits allocate nothing,
+/// so they are not delayed by garbage collection.
 /// </summary>
 internal sealed unsafe class SupervisorLoop : IDisposable
 {
-    // The poll intervals while a commit is not yet visible, and otherwise.
+    // The poll intervals while any DatabaseGuard is unsettled, such as by a commit that is not yet visible, and
+    // otherwise.
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
 

@@ -12,9 +12,9 @@ namespace Graft.TestServer;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Clients use a test server like any other server. The server never waits for a disk: the log is in memory, and the
-/// database is in a temporary directory that is deleted when the server is disposed. Don't use a test server for data
-/// that you need later.
+/// Clients use a test server like any other server. Writes don't wait for the log to reach a disk: the log is in
+/// memory, and the database is in a temporary directory that is deleted when the server is disposed. Don't use a test
+/// server for data that you need later.
 /// </para>
 /// <para>Several test servers can run in one process. Thread-safe.</para>
 /// </remarks>

@@ -5,8 +5,8 @@ namespace Graft;
 /// simulator must detect each of them (docs/internals/simulation.md).
 /// </summary>
 /// <remarks>
-/// A build injects at most one bug (<c>-p:PlantedBug=NAME</c>), and such a build cannot be packed. The codes identify
-/// entries in the catalog of known bugs (the "bug museum").
+/// A build injects one bug with <c>-p:PlantedBug=NAME</c>, or selects one at run time with <c>-p:PlantedBug=any</c>.
+/// Such a build cannot be packed. The codes identify entries in the catalog of known bugs (docs/internals/museum.md).
 /// </remarks>
 internal static partial class Planted
 {

@@ -16,7 +16,7 @@ internal sealed class BenchTally
     /// <summary>The number of calls that did not take effect and never will.</summary>
     internal long Rejected => Interlocked.Read(ref _rejected);
 
-    /// <summary>The number of writes whose outcome is unknown.</summary>
+    /// <summary>The number of writes whose outcome is unknown, plus any calls that Ctrl+C canceled.</summary>
     internal long Unknown => Interlocked.Read(ref _unknown);
 
     /// <summary>The most recent failure, if any.</summary>

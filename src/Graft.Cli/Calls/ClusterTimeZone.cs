@@ -36,7 +36,8 @@ internal static class ClusterTimeZone
         string before = await GetAsync(run, connection, cancellation);
         if (before.Length == 0)
         {
-            // An older node would reject the command, which would make all other nodes reject the command too.
+            // The leader reports no time zone, so don't send the command. An older node would reject the command, which
+            // would make all other nodes reject the command too.
             throw new FailureException(
                 new Failure(FailureCode.Refused, "this cluster doesn't support a time zone setting yet")
                 {
@@ -85,7 +86,8 @@ internal static class ClusterTimeZone
     }
 
     /// <summary>
-    /// Returns the name of the cluster's time zone, or an empty string if the cluster does not support one.
+    /// Returns the name of the cluster's time zone, or an empty string if the cluster does not support one or the
+    /// leader's address is unknown.
     /// </summary>
     internal static async Task<string> GetAsync(
         Invocation run,

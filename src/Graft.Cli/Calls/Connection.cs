@@ -5,8 +5,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// The client for one command. Each call returns a result or throws a <see cref="FailureException"/> with all known
-/// details.
+/// The client for one command. <see cref="CallAsync"/> converts expected errors to a <see cref="FailureException"/>
+/// with all known details.
 /// </summary>
 internal sealed class Connection : IAsyncDisposable
 {

@@ -15,7 +15,7 @@ namespace Graft.Cli;
 /// </remarks>
 internal sealed record MembersQuery(ClusterId Cluster, MembersView View)
 {
-    // Longer than any response from a healthy cluster takes.
+    // Longer than a healthy cluster normally takes to respond.
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <returns>Null unless a valid response arrives promptly.</returns>

@@ -5,7 +5,7 @@ namespace Graft.Cli;
 
 /// <summary>
 /// Recognizes the errors for which nodes send no distinct code. The CLI works with released nodes, so the text is the
-/// only signal. Each fragment is frozen where the message is created.
+/// only signal. The code that creates each message must keep the matched fragment unchanged.
 /// </summary>
 internal static class NodeErrorText
 {
@@ -27,8 +27,9 @@ internal static class NodeErrorText
         failure is HelloRefusedException { Refusal: { Code: RefusalCode.NotReady, Text: WaitingCall.Refusal } };
 
     /// <summary>
-    /// Whether the user lacks a permission. The text is a replicated result of the frozen rule sets, which use
-    /// SQLITE_AUTH for other errors too, and not for all of these. A trigger's RAISE may contain any text.
+    /// Whether the user lacks a permission. The text is a replicated result of the frozen SQL rule sets, which use
+    /// SQLITE_AUTH for other errors too, and not for every permission error. Constraint errors are excluded, because a
+    /// trigger's RAISE may contain any text.
     /// </summary>
     internal static bool IsMissingPermission(SqlFailure failure) =>
         ResultCode.Primary(failure.Code) != ResultCode.Constraint

@@ -5,8 +5,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// An HTTP client for a node, for payloads too large for the cluster's RPCs. Uses the same transport and certificates
-/// as the RPCs.
+/// An HTTP client for a node, for payloads too large for the cluster's RPCs and for endpoints that exist only over
+/// HTTP. Uses the same transport and certificates as the RPCs.
 /// </summary>
 internal sealed class NodeHttp : IDisposable
 {

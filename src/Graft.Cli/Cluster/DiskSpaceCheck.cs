@@ -3,7 +3,7 @@ namespace Graft.Cli;
 /// <summary>Checks whether a node has enough free disk space.</summary>
 internal static class DiskSpaceCheck
 {
-    // The log grows in 64 MiB segments, and a node that can't add one rejects writes.
+    // The log grows in segments, 16 MiB each by default, and a node that can't add one rejects writes.
     private const long FreeBytesMin = 1L << 30;
 
     /// <param name="free">The free space, in bytes.</param>

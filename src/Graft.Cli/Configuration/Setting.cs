@@ -3,7 +3,7 @@ namespace Graft.Cli;
 /// <summary>A setting that can be specified by a flag, an environment variable or a configuration file.</summary>
 /// <param name="Key">The key in a configuration file.</param>
 /// <param name="Variable">The environment variable.</param>
-/// <param name="Flag">The flag, or the equivalent argument.</param>
+/// <param name="Flag">The flag or the equivalent argument, or empty if there is none.</param>
 /// <param name="Description">The description, without a trailing period.</param>
 internal sealed record Setting(string Key, string Variable, string Flag, string Description)
 {

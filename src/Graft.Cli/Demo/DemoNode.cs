@@ -68,7 +68,7 @@ internal sealed class DemoNode : IAsyncDisposable
         Id = document.RootElement.GetProperty("id").GetString()!;
     }
 
-    /// <summary>Kills the process to simulate a power loss, with no further messages, writes or fsyncs.</summary>
+    /// <summary>Kills the process to simulate a crash, with no further messages, writes or fsyncs.</summary>
     internal async Task CrashAsync()
     {
         if (_process is { } process)

@@ -69,7 +69,7 @@ internal sealed class DemoRun : IAsyncDisposable
         );
         _client = new GraftClient(new ClientOptions { Seeds = [.. _nodes.Select(node => node.Address!.Value)] });
 
-        // A cluster kept from an earlier run already has the data.
+        // In a cluster kept from an earlier run, the tables already exist, so this request fails and changes nothing.
         byte[] sample = SqlWire.Encode(new SqlRequest([new SqlStatement(DemoSample.Sql)]) { AllOrNothing = true });
         SqlAnswer loaded = SqlWire.DecodeAnswer((await _client.WriteAsync(sample, _run.Timeout, cancellation)).Answer);
         MembersView view = await _client.Roster.ListAsync(_run.Timeout, cancellation);

@@ -7,8 +7,8 @@ namespace Graft.Cli;
 /// <summary>Checks a cluster, using the leader's view of the members and each node's own health report.</summary>
 internal static class ClusterChecks
 {
-    // A learner that lags by less than CaughtUp entries can be promoted. A follower that lags by more than FarBehind is
-    // busy or slow.
+    // Promotion is suggested for a learner that lags by less than CaughtUp entries. A member that lags by more than
+    // FarBehind is busy or slow.
     private const ulong CaughtUp = 100;
     private const ulong FarBehind = 10_000;
 
@@ -248,7 +248,8 @@ internal static class ClusterChecks
             );
         }
 
-        // An archive provides point-in-time recovery, so skip the backup check.
+        // An archive provides point-in-time recovery, so skip the backup check, except under graft run, whose databases
+        // are not archived.
         bool isArchived =
             reports.Any(static each => each.Report.Vitals.Archive.Length > 0) && !ArchiveChecks.HasProgram(reports);
         if (backupAge is { } oldest && reports.Count > 0 && !isArchived)

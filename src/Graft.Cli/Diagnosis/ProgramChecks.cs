@@ -3,7 +3,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Checks that the <c>graft run</c> application is running, and reports application writes that are not replicated.
+/// Checks that the <c>graft run</c> application is running, and reports the nodes' notices about the application, such
+/// as files that are not replicated.
 /// </summary>
 internal static class ProgramChecks
 {

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Graft.Cli;
 
 /// <summary>
-/// Removes credentials from text: every occurrence of a secret known to this machine, and anything that looks like a
-/// secret.
+/// Removes credentials from text: every occurrence of a given secret of at least four characters, and common patterns
+/// such as private keys, authorization headers and passwords in URLs.
 /// </summary>
 internal sealed partial class Redactor
 {
@@ -29,8 +29,8 @@ internal sealed partial class Redactor
         ];
 
     /// <summary>
-    /// Creates a redactor for the secrets that a command can use: those in environment variables and in the files named
-    /// by settings.
+    /// Creates a redactor for the token and password in environment variables, and for the contents of the token,
+    /// password, cluster secret and TLS key files named by settings.
     /// </summary>
     internal static Redactor Of(params Settings[] settings)
     {

@@ -15,7 +15,7 @@ internal sealed record Failure(FailureCode Code, string Message)
     /// <summary>Whether retrying the command is safe and may succeed.</summary>
     internal bool IsRetryable { get; init; }
 
-    /// <summary>Suggested commands, ready to paste.</summary>
+    /// <summary>Suggested next steps, usually commands.</summary>
     internal ImmutableArray<string> Hints { get; init; } = [];
 
     /// <summary>Creates a usage error for an invalid argument or setting.</summary>

@@ -13,8 +13,8 @@ internal sealed record LeaderlessView(GroupInfo Seen, ImmutableArray<LeaderlessV
     internal IEnumerable<Row> Missing => Members.Where(static row => row.Member.IsVoter && row.Answer is null);
 
     /// <summary>
-    /// Whether a responding member knows of a leader. If so, a majority exists, and the missing members may only be
-    /// slow.
+    /// Whether a responding member knows of a leader. If so, a majority probably exists, and the missing members may
+    /// only be slow.
     /// </summary>
     internal bool HearsLeader =>
         Seen.Leader is not null || Members.Any(static row => row.Answer is { Leader: not null });

@@ -3,7 +3,9 @@ namespace Graft.Cli;
 /// <summary>The effect of a failed command.</summary>
 internal enum Outcome
 {
-    /// <summary>There was nothing to apply.</summary>
+    /// <summary>
+    /// No outcome is reported: there was nothing to apply, or the failure's text describes the effect.
+    /// </summary>
     None,
     NotApplied,
 

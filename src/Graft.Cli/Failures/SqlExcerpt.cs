@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Graft.Cli;
 
 /// <summary>
-/// Extracts the line of SQL that an error refers to. Adds a caret under the position if the message quotes a token that
-/// occurs exactly once.
+/// Extracts the line of SQL that an error refers to, with a caret under the position, if the message quotes a token
+/// that occurs exactly once. Otherwise extracts the first line.
 /// </summary>
 internal static class SqlExcerpt
 {

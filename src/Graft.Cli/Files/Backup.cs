@@ -7,7 +7,10 @@ namespace Graft.Cli;
 /// <summary>A downloaded and verified backup of a cluster's database.</summary>
 /// <param name="Database">The backup file.</param>
 /// <param name="Node">The node that served the backup.</param>
-/// <param name="Index">The backup contains every write up to this log index.</param>
+/// <param name="Index">
+/// A log index of the default group, read before the download. A backup of that group contains every write up to this
+/// index, unless a stale backup came from a node that is further behind.
+/// </param>
 /// <param name="Hash">The SHA-256 of the file.</param>
 internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong Index, string Hash)
 {

@@ -24,8 +24,8 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// The file is corrupt, is not a database, or would be rejected by the cluster.
     /// </exception>
     /// <param name="isToBeLoaded">
-    /// Whether the file will replace a cluster's data. If so, anything that the nodes would reject is rejected here,
-    /// with the same message.
+    /// Whether the file will replace a cluster's data. If so, the nodes' checks of the content run here too, under the
+    /// newest SQL rule set, and fail with the same messages.
     /// </param>
     internal static LocalDatabase Check(string path, string? library, bool isToBeLoaded = false)
     {

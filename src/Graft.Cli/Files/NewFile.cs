@@ -60,7 +60,9 @@ internal static class NewFile
     /// Makes a file accessible only to the owner. Files copied to this machine are usually world-readable.
     /// </summary>
     /// <returns>Whether other users had access to the file.</returns>
-    /// <exception cref="FailureException">The file belongs to another user.</exception>
+    /// <exception cref="FailureException">
+    /// The permissions can't be changed, for example because another user owns the file.
+    /// </exception>
     internal static bool RestrictToOwner(string path)
     {
         if (OperatingSystem.IsWindows() || (File.GetUnixFileMode(path) & ~OwnerOnly) == 0)

@@ -61,7 +61,7 @@ internal sealed class CsvFile : RowFile
         string?[] first = FindNames();
         var guesses = first.Select(static _ => new ColumnGuess()).ToArray();
 
-        // Files with decimal commas use semicolons as separators.
+        // Files with decimal commas usually use semicolons as separators, so check only such files.
         bool mayHaveCommas = _shape.Separator == ';';
         ColumnGuess[] withCommas = mayHaveCommas
             ? [.. first.Select(static _ => new ColumnGuess(hasDecimalComma: true))]

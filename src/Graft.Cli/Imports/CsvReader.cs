@@ -46,7 +46,9 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
 
     /// <summary>Reads the next record, skipping empty lines. An unquoted empty cell is returned as null.</summary>
     /// <returns>Null at the end of the input.</returns>
-    /// <exception cref="FormatException">A quote is misplaced. The message includes the line number.</exception>
+    /// <exception cref="FormatException">
+    /// A quote is misplaced, or the record is too large. The message includes the line number.
+    /// </exception>
     internal string?[]? Read()
     {
         while (input.Peek() is '\r' or '\n')

@@ -5,7 +5,7 @@ internal enum ImportFormat
 {
     Csv,
 
-    /// <summary>One JSON object per line.</summary>
+    /// <summary>One JSON object per line, or a JSON array of objects.</summary>
     JsonLines,
     Sql,
 }

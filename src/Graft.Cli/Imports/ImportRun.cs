@@ -24,14 +24,14 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
 
     internal int Requests { get; private set; }
 
-    /// <summary>The log index of the last request.</summary>
+    /// <summary>The log index of the last request, or zero within the shell's open transaction.</summary>
     internal ulong Index { get; private set; }
 
     /// <param name="steps">All steps in the file.</param>
     /// <param name="skip">The number of steps that are already in the database.</param>
     /// <param name="first">The statement that creates a new table, to include in the first request, or null.</param>
     /// <param name="total">The total number of steps, if known.</param>
-    /// <param name="cancellation">Stops the import between requests.</param>
+    /// <param name="cancellation">Stops the import. The outcome of a request in flight is then unknown.</param>
     internal async Task SendAsync(
         IEnumerable<ImportStep> steps,
         long skip,
@@ -62,7 +62,8 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
 
     private async Task<SqlStatement?> FlushAsync(SqlStatement? first, CancellationToken cancellation)
     {
-        // In a transaction, the pragma would also affect all later statements.
+        // Defer foreign key checks, except in the shell's open transaction, where the pragma would also affect all
+        // later statements.
         SqlStatement?[] wanted = [run.Terminal.Transaction is null ? DeferForeignKeys : null, first];
         SqlStatement[] before = [.. wanted.OfType<SqlStatement>()];
         var request = new SqlRequest([.. before, .. _batch.Select(static step => step.Statement)])

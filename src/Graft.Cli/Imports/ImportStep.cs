@@ -3,7 +3,7 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>The smallest unit of an import: a row or a SQL statement.</summary>
-/// <param name="Line">The line on which the step starts.</param>
+/// <param name="Line">The line on which the step starts, or the element number in a JSON array.</param>
 /// <param name="Statement">The statement to execute.</param>
 /// <param name="Size">The approximate size in a request, in bytes.</param>
 internal readonly record struct ImportStep(long Line, SqlStatement Statement, int Size);

@@ -11,7 +11,7 @@ internal static class SqlFile
     private const int ReadCharacters = 64 << 10;
 
     /// <summary>
-    /// Returns the statements that can be sent in batches, omitting those that begin or end transactions or toggle
+    /// Returns the statements that can be sent in batches, omitting those that begin or commit transactions or toggle
     /// foreign keys.
     /// </summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
@@ -73,7 +73,7 @@ internal static class SqlFile
             : new ImportStep(begins, new SqlStatement(statement.Trim()), Encoding.UTF8.GetByteCount(statement) + 8);
     }
 
-    /// <summary>Whether a statement begins or ends a transaction, or toggles foreign keys.</summary>
+    /// <summary>Whether a statement begins or commits a transaction, or is a <c>foreign_keys</c> pragma.</summary>
     internal static bool IsConnectionScoped(string statement) =>
         SqlScript.FirstWord(statement) switch
         {

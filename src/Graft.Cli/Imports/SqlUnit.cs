@@ -4,14 +4,14 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>
-/// A SQL file that disables foreign keys, as migrations do before rebuilding a table. The setting lasts for one
-/// request, so the file is sent as a single atomic request.
+/// A SQL file that disables foreign keys, as migrations do before rebuilding a table, or that contains <c>ROLLBACK</c>.
+/// Both affect only one request, so the file is sent as a single atomic request.
 /// </summary>
 /// <param name="Steps">The statements. For a large file, only the first ones.</param>
 /// <param name="Bytes">The total size of all statements.</param>
 /// <param name="RemovesRows">
-/// Whether the file drops, alters or deletes anything. With foreign keys enforced, that could remove rows from other
-/// tables.
+/// Whether the file may drop, alter, update or delete anything, judging by the first word of each statement, or
+/// contains <c>ROLLBACK</c>. With foreign keys enforced, such changes could remove rows from other tables.
 /// </param>
 internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool RemovesRows)
 {
@@ -26,8 +26,8 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     /// The number of statements that can be sent in batches (<see cref="SqlFile.ReadSteps"/>).
     /// </param>
     /// <returns>
-    /// Null if the file can be sent in batches, which requires no <c>ROLLBACK</c> and no statements after foreign keys
-    /// are disabled.
+    /// Null if the file can be sent in batches, which requires no <c>ROLLBACK</c> and no statements other than pragmas
+    /// after foreign keys are disabled.
     /// </returns>
     /// <exception cref="FormatException">
     /// The file is empty or truncated, or contains a NUL byte, at which SQLite would stop reading.

@@ -5,8 +5,8 @@ using Graft.Server;
 namespace Graft.Cli;
 
 /// <summary>
-/// Hosts a node, including the database and HTTP API, in this process. No other CLI type refers to the server, so other
-/// commands don't load the server code.
+/// Hosts a node, including the database and HTTP API, in this process. No other CLI type refers to
+/// <see cref="GraftServer"/>, so other commands don't load that class.
 /// </summary>
 internal sealed class NodeHost : IAsyncDisposable
 {

@@ -36,9 +36,9 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
 
     /// <summary>Decides whether a node without data bootstraps a cluster, and which nodes to contact first.</summary>
     /// <remarks>
-    /// A node whose only peer is itself bootstraps a cluster. If the list also has other nodes, those may already
-    /// belong to a cluster. The node then bootstraps only after all of them report having no data, and joins if any of
-    /// them has a cluster. All other nodes join.
+    /// Unless a flag decides, a node bootstraps a cluster if its listen address is the first peer, and all other nodes
+    /// join. If the list also has other nodes, those may already belong to a cluster. The first node then bootstraps
+    /// only after all of them report having no data, and joins if any of them has a cluster.
     /// </remarks>
     /// <param name="listen">The node's listen address.</param>
     /// <param name="advertised">The node's advertised address, if different.</param>
@@ -56,7 +56,8 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
         ImmutableArray<NodeAddress> others = seeds.RemoveAll(each => each == listen || each == advertised);
         return mayBootstrap is null
             ? (seeds[0] == listen, others)
-            // A peer list that excludes this node refers to another cluster that the user also works with.
+            // With --bootstrap, ignore a peer list that excludes this node. Such a list is assumed to refer to another
+            // cluster that the user also works with.
             : (mayBootstrap.Value, mayBootstrap.Value && others.Length == seeds.Length ? [] : others);
     }
 

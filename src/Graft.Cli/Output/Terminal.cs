@@ -26,7 +26,7 @@ internal sealed record Terminal
     /// <summary>Opens standard input as bytes. Use either this or <c>In</c>, not both.</summary>
     internal Func<Stream> OpenInput { get; init; } = Console.OpenStandardInput;
 
-    /// <summary>Standard output, used only for results.</summary>
+    /// <summary>Standard output, used for results and for the interactive shell's input line.</summary>
     internal required TextWriter Out { get; init; }
 
     /// <summary>Standard error, used for errors, advice and progress.</summary>

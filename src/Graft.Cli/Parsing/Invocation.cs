@@ -136,7 +136,8 @@ internal sealed class Invocation
     internal AuthenticationHeaderValue? Authorization => _login.Value.Header;
 
     /// <summary>
-    /// How long the command keeps retrying while the cluster is unavailable. Equals the timeout if the user set one.
+    /// How long the command keeps retrying while the cluster is unavailable. Equals the timeout if the user passed
+    /// <c>--timeout</c> or configured a timeout other than the default.
     /// </summary>
     internal TimeSpan OutageTimeout { get; }
 
@@ -221,8 +222,8 @@ internal sealed class Invocation
     /// </summary>
     /// <param name="target">The address or context name.</param>
     /// <param name="isSameCluster">
-    /// Whether the address is another member of this cluster. This cluster's credentials are not passed to other
-    /// clusters.
+    /// Whether the address is another member of this cluster. If not, this command's credential, TLS and context flags
+    /// are not passed on. Credentials from environment variables and configuration files can still apply.
     /// </param>
     /// <exception cref="FailureException">The target is neither an address nor a context.</exception>
     internal Invocation ForTarget(string target, bool isSameCluster)

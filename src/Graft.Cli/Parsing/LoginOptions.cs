@@ -7,7 +7,8 @@ namespace Graft.Cli;
 
 /// <summary>The flags and environment variables for authentication and TLS.</summary>
 /// <remarks>
-/// A flag takes precedence over the equivalent environment variable. A secret is read from the first line of a file.
+/// A flag takes precedence over the equivalent environment variable. A secret in a file is the first line that is not
+/// empty, a comment or <c>*</c>.
 /// </remarks>
 internal sealed class LoginOptions
 {

@@ -4,7 +4,7 @@ namespace Graft.Cli;
 
 /// <summary>
 /// Caches one connection for each member that is queried directly. The connections stay open until the process exits,
-/// which is faster than closing each one.
+/// which is faster than closing each one. Those of a command run from the shell are closed when that command ends.
 /// </summary>
 internal sealed class MemberConnections
 {

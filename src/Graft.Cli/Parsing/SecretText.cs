@@ -27,7 +27,7 @@ internal static class SecretText
     /// <summary>Whether a cluster secret file contains the <c>*</c> line, which admits any caller.</summary>
     internal static bool HasWildcard(string path) => ReadLines(path).Contains("*");
 
-    /// <summary>Reads a password from an environment variable or the configuration file.</summary>
+    /// <summary>Reads a password from an environment variable.</summary>
     /// <returns>Null if no password is set.</returns>
     /// <exception cref="FailureException">The value was not valid UTF-8.</exception>
     internal static string? ReadVariable(Terminal terminal, string name) =>

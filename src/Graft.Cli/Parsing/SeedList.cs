@@ -5,7 +5,7 @@ namespace Graft.Cli;
 
 /// <summary>The node addresses to contact, and their source.</summary>
 /// <param name="Addresses">At least one address.</param>
-/// <param name="Origin">The source: the flag, the environment variable or the default.</param>
+/// <param name="Origin">The source: the flag, the environment variable, a configuration file or the default.</param>
 internal sealed record SeedList(ImmutableArray<NodeAddress> Addresses, string Origin)
 {
     internal const string Variable = "GRAFT_CLUSTER";

@@ -7,7 +7,10 @@ namespace Graft.Cli;
 /// <summary>Formats the members' own health reports, which supplement the leader's view.</summary>
 internal static class HealthFormatter
 {
-    /// <summary>Formats write statistics and data sizes as two lines. Empty if the leader didn't report them.</summary>
+    /// <summary>
+    /// Formats write statistics and data sizes as two lines, followed by any lines about the application, transactions
+    /// and missing copies. Empty if the leader sent no health report.
+    /// </summary>
     internal static string Of(MembersView view, MemberHealth vitals)
     {
         if (vitals.Find(view.Leader) is not { } leader)

@@ -15,8 +15,8 @@ internal sealed class HistorySearch(IReadOnlyList<string> entries)
     internal string? Found => Text.Length > 0 && _at >= 0 ? entries[_at] : null;
 
     /// <summary>
-    /// Handles a key. Escape and Ctrl+C leave the line unchanged. Other keys that end the search copy the match to the
-    /// line.
+    /// Handles a key. Escape, Ctrl+C and Ctrl+G leave the line unchanged. Other keys that end the search copy the match
+    /// to the line.
     /// </summary>
     /// <returns>Whether the search continues.</returns>
     internal bool Apply(ConsoleKeyInfo key, EditLine line)

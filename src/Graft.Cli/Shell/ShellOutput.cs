@@ -94,7 +94,7 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
         }
     }
 
-    /// <summary>Called after each statement or command, to end a <c>.once</c> redirection.</summary>
+    /// <summary>Called after each successful statement or command, to end a <c>.once</c> redirection.</summary>
     internal ValueTask EndAsync() => _isOnce ? new ValueTask(CloseAsync()) : default;
 
     /// <summary>Runs a command in the system shell, attached to this terminal.</summary>

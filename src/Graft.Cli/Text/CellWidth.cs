@@ -3,7 +3,8 @@ using System.Text;
 namespace Graft.Cli;
 
 /// <summary>
-/// Measures text in terminal cells. Combining marks have no width. East Asian wide characters and emoji take two cells.
+/// Measures text in terminal cells. Combining marks have no width. East Asian wide characters and the most common emoji
+/// take two cells.
 /// </summary>
 internal static class CellWidth
 {

@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Graft.Cli;
 
-/// <summary>Formats JSON as a single newline-terminated line.</summary>
+/// <summary>Formats JSON as newline-terminated text, which is a single line unless indented.</summary>
 internal static class JsonText
 {
     // The output goes to a terminal or file, not into HTML, so don't over-escape quotes and non-ASCII letters.

@@ -73,8 +73,8 @@ internal static class NumberText
     }
 
     /// <summary>
-    /// Whether a decimal could be a version number, as 1.10 may follow 1.9. False for numbers with a sign, a comma or
-    /// more digits.
+    /// Whether a decimal could be a version number, as 1.10 may follow 1.9. False for numbers with a minus sign, a
+    /// comma, or more than two digits on either side of the point.
     /// </summary>
     internal static bool CouldBeVersion(string text) =>
         text[0] != '-'

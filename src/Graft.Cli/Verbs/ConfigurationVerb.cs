@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft configuration</c>. For compatibility, the output is always JSON.</summary>
+/// <summary><c>graft configuration</c>. For compatibility, the configuration is always shown as JSON.</summary>
 internal static class ConfigurationVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)

@@ -1,7 +1,7 @@
 namespace Graft.Cli;
 
 /// <summary>
-/// Asks an interactive user to confirm an irreversible action. Scripts must confirm in advance with a flag.
+/// Asks an interactive user to confirm a risky or irreversible action. Scripts must confirm in advance with a flag.
 /// </summary>
 internal static class ConfirmationPrompt
 {

@@ -7,7 +7,9 @@ using Graft.Server;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft dashboard</c>: prints the console's URL, including a login link.</summary>
+/// <summary>
+/// <c>graft dashboard</c>: prints the console's URL, with a login link if one is needed and available.
+/// </summary>
 internal static class DashboardVerb
 {
     private const string Page = "ui/";

@@ -6,7 +6,7 @@ using Graft.Storage;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft log</c>: read-only inspection of a node's log.</summary>
+/// <summary><c>graft log</c>: inspects a node's log. All subcommands except <c>skip</c> are read-only.</summary>
 internal static class LogVerb
 {
     private const int ShownByDefault = 20;

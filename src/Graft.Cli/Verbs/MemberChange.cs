@@ -4,8 +4,8 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Shared logic for promote, demote, remove and move: plans the change, asks for confirmation of a risky change, and
-/// applies exactly that plan.
+/// Shared logic for add, promote, demote, remove and move: plans the change, asks for confirmation of a risky change,
+/// and applies exactly that plan.
 /// </summary>
 internal static class MemberChange
 {

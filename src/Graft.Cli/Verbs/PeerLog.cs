@@ -81,7 +81,7 @@ internal static class PeerLog
             );
     }
 
-    /// <summary>Prints new entries as they are committed, until Ctrl+C.</summary>
+    /// <summary>Prints new entries as they are committed, until Ctrl+C or <c>--timeout</c>.</summary>
     internal static async Task<int> TailAsync(Invocation run, FollowCancellation end)
     {
         CancellationToken cancellation = end.Token;

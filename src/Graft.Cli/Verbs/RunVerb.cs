@@ -9,7 +9,7 @@ internal static class RunVerb
 {
     internal const string Name = VerbNames.Run;
 
-    // A one-second stall must not restart the application.
+    // Longer than the default of graft start, because a one-second stall must not restart the application.
     private static readonly TimeSpan DefaultElection = TimeSpan.FromSeconds(3);
 
     private static readonly Argument<string[]> Words = TrailingArguments.NewArgument(

@@ -9,11 +9,14 @@ namespace Graft.Cli;
 /// <summary>Runs a node in this process, for <c>graft start</c> and <c>graft run</c>.</summary>
 internal static class ServedNode
 {
-    // An election takes about a second. A longer wait means that the cluster lacks a quorum.
+    // With the default election timeout of graft start, an election takes about a second. A longer wait usually means
+    // that the cluster lacks a quorum.
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReadyPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Runs the node until Ctrl+C or SIGTERM.</summary>
+    /// <summary>
+    /// Runs the node until Ctrl+C or SIGTERM, or until the node fails or is removed and asked to stop.
+    /// </summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="read">The node's startup configuration.</param>
     /// <param name="cancellation">Stops the node.</param>

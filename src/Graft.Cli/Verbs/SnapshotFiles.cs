@@ -110,7 +110,8 @@ internal static class SnapshotFiles
     private static Argument<string> DirectoryArgument() =>
         new("directory") { Description = "The node's data directory" };
 
-    // A graft node has only one group, so sorting by file name puts the snapshots in log order.
+    // Sorting by path puts a group's snapshots in log order. A graft start node has only one group, but a graft run
+    // node has two.
     private static SnapshotVerdict[] Read(string directory) => DataDirectory.Read(directory, disk =>
         {
             string folder = Path.Join(directory, Folder);

@@ -10,7 +10,7 @@ namespace Graft.Cli;
 /// <summary><c>graft start</c>.</summary>
 internal static class StartVerb
 {
-    // The rest of the shutdown must also fit within GraftProgram.TerminationTimeout.
+    // The limit for --stop-delay. The rest of the shutdown must also fit within GraftProgram.TerminationTimeout.
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(15);
 
     // The same limits as in NodeOptions. Checked here because a node that is waiting to join a cluster would only

@@ -10,7 +10,7 @@ internal static class StatusVerb
     // Moves the cursor to the top left and clears the screen.
     private const string Redraw = "\e[H\e[J";
 
-    // A healthy cluster responds much sooner.
+    // How long to wait for the leader's view before also querying the members. A healthy cluster responds much sooner.
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromMilliseconds(150);
 
     internal static GraftVerb Build(VerbBuilder verbs)

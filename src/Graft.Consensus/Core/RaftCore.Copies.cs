@@ -72,8 +72,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // We campaigned because the previous leader went silent. Unless that node has replied since, it has already been
-    // unavailable for an election timeout, so a witness may stand in without a second wait.
+    // Count the previous leader as silent since we last heard from it, unless it has replied to our campaign since. If
+    // its silence caused the election, a witness may then stand in without waiting for a second election timeout.
     private void RememberSilence(LeaderState leader)
     {
         foreach (Progress member in leader.Tracker.All)

@@ -9,8 +9,7 @@ public sealed partial class RaftCore
     private CampaignReport? _lastCampaign;
 
     /// <summary>
-    /// Starts a campaign now instead of at the election timeout. Every campaign begins with a pre-vote, including this
-    /// one.
+    /// Starts a campaign now instead of at the election timeout. The campaign still begins with a pre-vote.
     /// </summary>
     /// <returns>
     /// False, with no effect, if this node is the leader, is already campaigning or may not campaign.
@@ -18,9 +17,10 @@ public sealed partial class RaftCore
     /// <remarks>
     /// A node does not campaign within an election timeout of hearing from a leader: that leader's lease relies on the
     /// node's replies, and a self-vote would violate the lease like any other vote. To replace a live leader, transfer
-    /// leadership. A node also waits an election timeout after every start, even without hearing from a leader, because
-    /// replies sent before the restart are not remembered. This includes a newly bootstrapped node, whose term is
-    /// already 1 and which is indistinguishable from a restarted one.
+    /// leadership. A node that starts with a nonzero term also waits an election timeout, even without hearing from a
+    /// leader, because replies sent before the restart are not remembered. This includes a node that starts from
+    /// <see cref="RestoredState.Founding"/>, whose term is already 1 and which is indistinguishable from a restarted
+    /// one.
     /// </remarks>
     public bool Campaign(Instant now)
     {
@@ -66,8 +66,8 @@ public sealed partial class RaftCore
         _logKind != LogKind.HeadersOnly && membership.Find(_self) is { IsVoter: true, IsWitness: false };
 
     /// <summary>
-    /// Leader stickiness: whether we heard from a leader, or restarted, within the last election timeout. We don't vote
-    /// for another node during that time.
+    /// Leader stickiness: whether we are the leader, or heard from one or restarted within the last election timeout.
+    /// We don't vote for another node during that time, except in a leadership transfer.
     /// </summary>
     private bool IsSticky =>
         _leader is not null || (_now < _leaderHeardAt + _options.ElectionTimeout && !Planted.NoStickiness);

@@ -41,7 +41,8 @@ public sealed partial class RaftCore
     internal bool MayBeDeposedByTransfer => _leader is { TimeoutNowSentAt: { } last } && _commit <= last;
 
     /// <summary>
-    /// For a follower that has woken up: whether its leader may still be quiesced and count on this node's promise.
+    /// For a follower that has woken up: whether its leader may still be quiesced and count on this node's promise not
+    /// to vote for another node.
     /// </summary>
     /// <remarks>
     /// False once a leader has sent a heartbeat round, and once the promise has expired, because a quiesced leader
@@ -52,7 +53,8 @@ public sealed partial class RaftCore
         && _now < _leaderHeardAt + _options.ElectionTimeout;
 
     /// <summary>
-    /// Renews this node's promise for a ping that the host answered while <see cref="MayHaveQuiescedLeader"/> held.
+    /// Renews this node's promise not to vote for another node, for a ping that the host answered while
+    /// <see cref="MayHaveQuiescedLeader"/> held.
     /// </summary>
     internal void RenewPromise(Instant heardAt)
     {
@@ -97,8 +99,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // Such a voter prevents quiescence: the host checks liveness at an interval based on this node's timeout, which is
-    // too slow for that voter.
+    // A voter with a shorter election timeout prevents quiescence: the host checks liveness at an interval based on
+    // this node's timeout, which is too slow for that voter.
     private static bool HasVoterWithShorterTimeout(LeaderState leader)
     {
         foreach (Progress progress in leader.Tracker.All)

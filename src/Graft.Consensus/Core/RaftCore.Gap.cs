@@ -12,7 +12,9 @@ public sealed partial class RaftCore
     /// </summary>
     public bool AwaitsGap => _awaitsGap;
 
-    /// <summary>Suspends campaigning until the host has inserted a gap after the end of the log.</summary>
+    /// <summary>
+    /// Suspends campaigning until the host has inserted a gap of unused indexes after the end of the log.
+    /// </summary>
     /// <remarks>
     /// Call only on a node that a recovery made the sole voter, and before that node first becomes leader. No other
     /// node can then overwrite the log.

@@ -30,8 +30,8 @@ public sealed partial class RaftCore
     /// <param name="expected">The configuration index that the caller observed.</param>
     /// <param name="now">The current time.</param>
     /// <param name="next">
-    /// The configuration that would be appended, which is joint if the voters differ; the current one if the change is
-    /// rejected.
+    /// The configuration that would be appended, which is joint if the voters differ. If the change is rejected, this
+    /// is the current configuration, except with <see cref="MembershipRefusal.NotCaughtUp"/>.
     /// </param>
     public MembershipRefusal JudgeMembership(
         MembershipChange change,
@@ -120,9 +120,9 @@ public sealed partial class RaftCore
     /// leader undoes this.
     /// </summary>
     /// <remarks>
-    /// A removed node never receives the configuration that excludes it, and so would request votes forever. The other
-    /// nodes reject those requests (thesis §4.2.3), but each request costs them a message. A retired node still replies
-    /// to vote requests.
+    /// A removed follower never receives the configuration that excludes it, and so would request votes forever. The
+    /// other nodes reject those requests (thesis §4.2.3), but each request costs them a message. A retired node still
+    /// replies to vote requests.
     /// </remarks>
     public void Retire(Instant now)
     {

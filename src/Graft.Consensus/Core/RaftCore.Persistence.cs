@@ -76,8 +76,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Reports that a log write or fsync failed, so durability can no longer be trusted. A leader sends one final
-    /// message to transfer leadership. The core then stops permanently.
+    /// Reports that a log write or fsync failed, so durability can no longer be trusted. A leader asks its best
+    /// successor, if there is one, to campaign. The core then stops permanently.
     /// </summary>
     public void StorageFailed(Instant now)
     {

@@ -9,8 +9,8 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Whether the group is quiesced, meaning that heartbeats are neither sent nor expected. The host reports peer
-    /// liveness with <see cref="Vouch"/>, and calls <see cref="Wake"/> when a peer goes silent. Any input for the group
-    /// also ends quiescence.
+    /// liveness with <see cref="Vouch"/>, and calls <see cref="Wake"/> when a peer goes silent. A message, proposal or
+    /// read for the group also ends quiescence.
     /// </summary>
     public bool IsResting => _isResting;
 
@@ -24,8 +24,9 @@ public sealed partial class RaftCore
     /// </param>
     /// <param name="now">The current time.</param>
     /// <remarks>
-    /// Has an effect only while this core is quiesced. Safety does not depend on this call, which postpones a
-    /// follower's election timeout and a leader's quorum check but confirms neither a round nor a lease.
+    /// Has an effect only while this core is quiesced. The safety of the log and of reads does not depend on this call,
+    /// which postpones a follower's election timeout and a leader's quorum check but confirms neither a round nor a
+    /// lease. On a leader, the call also extends the time for which the node counts itself as the only leader.
     /// </remarks>
     public void Vouch(NodeId node, Instant heardAt, Instant now)
     {

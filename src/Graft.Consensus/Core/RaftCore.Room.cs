@@ -16,8 +16,8 @@ public sealed partial class RaftCore
     /// <summary>The highest index included in a persist request so far.</summary>
     public LogIndex OrderedIndex => _submitted;
 
-    // When we started waiting for the disk, either for a write to complete or for free space. Never if we aren't
-    // waiting.
+    // When we started waiting for the disk, either for a write to complete or for free space. Instant.Never if we
+    // aren't waiting.
     private Instant DiskPendingSince =>
         _full is { } full && full.Stored < _log.Last.Index
             ? Instant.Earlier(full.Since, _persist.OldestAt)

@@ -6,8 +6,8 @@ namespace Graft.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The time since this node last heard from a leader other than itself, as of the last input. Null if the node has
-    /// never heard from one.
+    /// The time since this node last heard from a leader other than itself, as of the last input. Starting with a
+    /// nonzero term counts as hearing from one. Null if neither has happened.
     /// </summary>
     public TimeSpan? LeaderSilence => _leaderHeardAt == Instant.DistantPast ? null : _now - _leaderHeardAt;
 

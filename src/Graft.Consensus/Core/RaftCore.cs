@@ -70,8 +70,8 @@ public sealed partial class RaftCore
     private Instant _wakeAt = Instant.Never;
 
     /// <summary>
-    /// When we last heard from a leader. We don't vote against that leader for an election timeout afterwards, even
-    /// across term and role changes (thesis §4.2.3).
+    /// When we last heard from a leader, or restarted. We don't vote against that leader for an election timeout
+    /// afterwards, even across term and role changes, except in a leadership transfer (thesis §4.2.3).
     /// </summary>
     private Instant _leaderHeardAt;
 

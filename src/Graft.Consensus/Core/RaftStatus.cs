@@ -58,7 +58,7 @@ public sealed record RaftStatus
     /// <summary>Whether a membership change is in progress: the configuration is uncommitted or joint.</summary>
     public required bool IsMembershipChanging { get; init; }
 
-    /// <summary>The node's last campaign, or null if it has never campaigned.</summary>
+    /// <summary>The node's last campaign, or null if it has not campaigned since it started.</summary>
     public required CampaignReport? LastCampaign { get; init; }
 
     /// <summary>The replication status of every member. Empty if the node is not the leader.</summary>
@@ -88,7 +88,9 @@ public sealed record RaftStatus
     /// <summary>Whether the group is quiesced: idle, and neither sending nor expecting heartbeats.</summary>
     public required bool IsResting { get; init; }
 
-    /// <summary>The age of the oldest outstanding disk write, or zero if there is none.</summary>
+    /// <summary>
+    /// How long the oldest outstanding write has waited for the disk or for free space, or zero if there is none.
+    /// </summary>
     public required TimeSpan DiskOwesFor { get; init; }
 
     /// <summary>

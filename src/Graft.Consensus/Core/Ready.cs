@@ -41,7 +41,9 @@ public sealed class Ready
     /// <summary>The terms of the entries that <see cref="Persist"/> appends, in order.</summary>
     public ReadOnlySpan<TermRun> PersistRuns => Runs.Items;
 
-    /// <summary>Entries of <see cref="Persist"/> that the core appended itself.</summary>
+    /// <summary>
+    /// The no-op and configuration entries that the core has appended itself since the previous Ready.
+    /// </summary>
     public ReadOnlySpan<OwnEntry> OwnEntries => _ownEntries.Items;
 
     /// <summary>The messages to send immediately.</summary>

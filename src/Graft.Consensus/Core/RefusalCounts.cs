@@ -2,8 +2,8 @@ namespace Graft.Consensus;
 
 /// <summary>Counts rejected messages by reason and records the last sender of each, for diagnostics.</summary>
 /// <remarks>
-/// <see cref="StepOutcome.Stale"/> is routine and grows in every healthy cluster. The other reasons are worth
-/// investigating.
+/// <see cref="StepOutcome.Stale"/> is routine and grows in every healthy cluster, and
+/// <see cref="StepOutcome.OtherIncarnation"/> is expected after a restart. The other reasons are worth investigating.
 /// </remarks>
 internal sealed class RefusalCounts
 {

@@ -12,7 +12,8 @@ public sealed class RestoredState
     public HardState HardState { get; init; }
 
     /// <summary>
-    /// The newest valid snapshot, or null. The log either continues the snapshot or is covered by it.
+    /// The newest valid snapshot, or null. If the log does not contain the snapshot's last entry, as after a crash
+    /// during an install, the core discards the log.
     /// </summary>
     public Snapshot? Snapshot { get; init; }
 

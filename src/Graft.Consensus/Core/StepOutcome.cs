@@ -15,15 +15,17 @@ public enum StepOutcome : byte
     Stale,
 
     /// <summary>
-    /// Dropped: the message is addressed to an earlier incarnation of this node, or comes from an earlier incarnation
-    /// of the sender.
+    /// Dropped: the message is addressed to another incarnation of this node, or comes from an earlier incarnation of
+    /// the sender.
     /// </summary>
     OtherIncarnation,
 
     /// <summary>Dropped: the message belongs to another cluster.</summary>
     ForeignCluster,
 
-    /// <summary>Dropped: the message is addressed to another node, which previously had this address.</summary>
+    /// <summary>
+    /// Dropped: the message is addressed to another node, such as one that previously had this address.
+    /// </summary>
     NotForUs,
 
     /// <summary>Dropped: the message claims to come from this node.</summary>

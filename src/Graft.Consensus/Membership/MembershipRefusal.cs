@@ -84,7 +84,8 @@ public enum MembershipRefusal : byte
     QuorumUnreachable = 65,
 
     /// <summary>
-    /// The change would remove the leader's vote, and the leadership transfer failed. The change can be forced.
+    /// The change would remove the leader's vote, and no other voter can take over or the leadership transfer failed.
+    /// The change can be forced.
     /// </summary>
     HandoverFailed = 66,
 }

@@ -19,7 +19,7 @@ namespace Graft.Consensus;
 /// PreVote, RequestVote     Term (requested), Entry (the candidate's last), Sequence (campaign), Transfer
 /// PreVoteReply, ...Reply   Term, Granted, Reason, Sequence
 /// AppendEntries            Term, Entry (before the range), Last, EntriesTerm, Commit, Round, Sequence, Bytes,
-/// Membership
+///                          Membership
 /// AppendEntriesReply       Term, Granted: Last (durable and matching), Commit (*), Transfer (halted);
 ///                          else Entry (hint), Last (rejected previous index); Round, Sequence
 /// Heartbeat                Term, Commit (capped at the receiver's match index), Round, Rest
@@ -80,7 +80,8 @@ public readonly record struct Message
     public ulong Round { get; init; }
 
     /// <summary>
-    /// The request number, which the reply echoes. Never reused within one incarnation of the sender.
+    /// The request number, which the reply echoes. Campaigns, appends and reads are numbered separately, and none of
+    /// them reuses a number within one incarnation of the sender.
     /// </summary>
     public ulong Sequence { get; init; }
 

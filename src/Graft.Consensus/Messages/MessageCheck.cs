@@ -1,6 +1,6 @@
 namespace Graft.Consensus;
 
-/// <summary>Validates incoming messages: a message is well-formed only if a core could have produced it.</summary>
+/// <summary>Validates incoming messages, and rejects combinations of fields that no core could have produced.</summary>
 /// <remarks>
 /// This is the core's trust boundary. Handlers may rely on the conditions checked here, and on nothing else in a peer's
 /// message.

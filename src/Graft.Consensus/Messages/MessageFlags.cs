@@ -28,7 +28,10 @@ public enum MessageFlags : byte
     /// </summary>
     HostClips = 8,
 
-    /// <summary>The requester accepts a read index based on the leader's lease.</summary>
+    /// <summary>
+    /// In a ReadIndex: the requester accepts a read index based on the leader's lease. In the reply: the lease was
+    /// used.
+    /// </summary>
     Lease = 16,
 
     /// <summary>

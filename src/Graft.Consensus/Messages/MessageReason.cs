@@ -1,7 +1,8 @@
 namespace Graft.Consensus;
 
 /// <summary>
-/// The reason why a request was not granted. The reason informs the requester, and affects no safety rule.
+/// The reason why a request was not granted. Most reasons only inform the requester, but some change how the reply is
+/// handled.
 /// </summary>
 public enum MessageReason : byte
 {
@@ -11,17 +12,20 @@ public enum MessageReason : byte
     /// <summary>The requester's term is older than the responder's.</summary>
     TermBehind,
 
-    /// <summary>The voter has already voted for another node in this term.</summary>
+    /// <summary>The voter has already voted for another node in this term, or knows the term's leader.</summary>
     VoteGiven,
 
     /// <summary>The candidate's log is less up to date than the voter's (thesis §3.6.1).</summary>
     LogBehind,
 
-    /// <summary>The voter heard from a leader less than an election timeout ago (thesis §4.2.3).</summary>
+    /// <summary>
+    /// The voter is the leader, or heard from one or restarted less than an election timeout ago (thesis §4.2.3).
+    /// </summary>
     LeaderAlive,
 
     /// <summary>
-    /// The voter lost entries that it may have acknowledged, and does not vote until those entries are recovered.
+    /// The voter lost entries that it may have acknowledged. Until those entries are recovered, it votes only for
+    /// candidates known to have them.
     /// </summary>
     Repairing,
 

@@ -13,7 +13,10 @@ public enum ReadOutcome : byte
     /// <summary>The read may be served once the log is applied up to its index.</summary>
     Confirmed,
 
-    /// <summary>The node that was to confirm the read lost its leadership. Retry the read.</summary>
+    /// <summary>
+    /// The node that was to confirm the read lost its leadership. The core never returns this value, because it retries
+    /// such reads on the next leader.
+    /// </summary>
     NotLeader,
 
     /// <summary>The deadline passed while no leader was known.</summary>

@@ -44,8 +44,8 @@ internal sealed class LeaderState
     internal Instant ExcusedContact { get; set; } = Instant.DistantPast;
 
     /// <summary>
-    /// When to send the commit index to followers that haven't received it with an append. Never if all followers are
-    /// up to date.
+    /// When to send the commit index to followers that haven't received it with an append. <see cref="Instant.Never"/>
+    /// if no such notice is scheduled.
     /// </summary>
     internal Instant NoticeAt { get; set; } = Instant.Never;
 

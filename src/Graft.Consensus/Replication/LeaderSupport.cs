@@ -14,7 +14,7 @@ internal sealed class LeaderSupport
 
     /// <summary>
     /// Whether the member quiesced together with the leader and has not restarted since. Only then does a ping renew
-    /// the member's promise.
+    /// the member's promise not to vote for another node.
     /// </summary>
     internal bool IsQuiesced { get; set; }
 

@@ -37,7 +37,10 @@ public static class GraftCacheExtensions
     /// <summary>Opens the cache in an application that has no host, or is not a node.</summary>
     /// <param name="coordination">The connection to the cluster.</param>
     /// <param name="options">The cache's size and read consistency.</param>
-    /// <returns>The cache. Dispose it to send the pending refreshes of sliding expirations.</returns>
+    /// <returns>
+    /// The cache. To send the pending refreshes of sliding expirations, cast it to <see cref="IAsyncDisposable"/> and
+    /// dispose it.
+    /// </returns>
     public static IBufferDistributedCache OpenCache(
         this GraftCoordination coordination,
         GraftCacheOptions? options = null

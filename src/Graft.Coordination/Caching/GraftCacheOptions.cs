@@ -9,8 +9,8 @@ public sealed class GraftCacheOptions
     public string Name { get; set; } = "default";
 
     /// <summary>
-    /// The maximum total size of keys and values in bytes, plus 128 bytes per entry. A full cache evicts the entries
-    /// that were least recently set or refreshed, identically on every node.
+    /// The maximum total size of keys and values in bytes, counting an extra 128 bytes per entry. A full cache evicts
+    /// the entries that were least recently set or refreshed, identically on every node.
     /// </summary>
     public long SizeLimit { get; set; } = 200 << 20;
 

@@ -4,12 +4,12 @@ using Microsoft.Extensions.Logging;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Batches the refreshes of entries with a sliding expiration, so that a read costs no write. Each refresh is sent
-/// before the entry would expire.
+/// Batches the refreshes of entries with a sliding expiration, so that a read needs no write of its own. Each refresh
+/// is scheduled within a quarter of the entry's remaining time.
 /// </summary>
 /// <remarks>
 /// A refresh includes the time of the access, so batching doesn't change when the entry expires. If this process
-/// crashes first, entries expire up to a quarter of their sliding time early.
+/// crashes first, the unsent refreshes are lost, and those entries expire as if they had not been read.
 /// </remarks>
 internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
 {
@@ -73,7 +73,8 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
         await sending;
     }
 
-    // Rounds the due time up to a multiple of a power of two, so that entries with similar times share a batch.
+    // Returns a due time within the delay that is a multiple of a power of two, so that entries with similar times
+    // share a batch.
     private static TimeSpan NextCommon(TimeSpan now, TimeSpan delay)
     {
         long step = 1L << BitOperations.Log2((ulong)delay.Ticks | 1);

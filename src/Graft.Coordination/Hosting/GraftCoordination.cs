@@ -61,7 +61,8 @@ public sealed class GraftCoordination : IAsyncDisposable
     internal MemberCaller? Member { get; }
 
     /// <summary>
-    /// The leader work that this node's application registers; null in an application outside the cluster.
+    /// The leader services and scheduled jobs that this node's application registers; null in an application outside
+    /// the cluster.
     /// </summary>
     internal WorkPlacement? Work { get; }
 

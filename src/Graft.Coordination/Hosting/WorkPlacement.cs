@@ -4,8 +4,9 @@ using Graft.Consensus;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Moves leadership to a node whose application has the registered leader work. That work runs on the leader, which may
-/// be running a different application, such as a web server among workers, or an older release during an upgrade.
+/// Moves leadership to a node whose application has the registered work: leader services and scheduled jobs. That work
+/// runs on the leader, which may be running a different application, such as a web server among workers, or an older
+/// release during an upgrade.
 /// </summary>
 /// <remarks>
 /// Each node publishes the set of work that its application registers. A node whose set is a strict superset of the

@@ -29,7 +29,8 @@ public interface IGraftLocks
     /// <exception cref="ArgumentException">The name is invalid.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     /// <exception cref="RejectedException">
-    /// The cluster rejected the request for a non-transient reason, such as missing credentials.
+    /// The cluster rejected the request for a non-transient reason, such as missing credentials, or has reached a limit
+    /// on waiters or requests (<see cref="OverloadedException"/>).
     /// </exception>
     Task<GraftLock> AcquireAsync(string name, CancellationToken cancellation = default);
 

@@ -2,8 +2,9 @@ namespace Graft.Coordination;
 
 /// <summary>The part of the <see cref="CoordinationMachine"/> that holds the state of one kind of primitive.</summary>
 /// <remarks>
-/// Calls are never concurrent with other calls to the machine. The same calls in the same order must produce the same
-/// state and responses on every node, so an implementation must not read a clock or throw.
+/// Except for <see cref="Knows"/> and the action that <see cref="Capture"/> returns, calls are never concurrent with
+/// other calls to the machine. The same calls in the same order must produce the same state and responses on every
+/// node, so an implementation must not read a clock, and must not throw while applying commands or expiring items.
 /// </remarks>
 internal interface ICoordinationPart
 {

@@ -146,8 +146,8 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <summary>Yields all current entries and then every change, until canceled.</summary>
     /// <remarks>
     /// The watch survives leader changes and periods without a leader. A watcher that falls far behind may miss
-    /// changes, which the next change indicates (<see cref="ReplicatedChange{TKey, TValue}.HasSkipped"/>). The latest
-    /// state of each entry is always delivered.
+    /// changes. The entries are then listed again, and each difference is delivered with
+    /// <see cref="ReplicatedChange{TKey, TValue}.HasSkipped"/> set. The latest state of each entry is always delivered.
     /// </remarks>
     /// <param name="prefix">Only keys that start with this prefix are watched.</param>
     /// <param name="cancellation">Stops the watch.</param>

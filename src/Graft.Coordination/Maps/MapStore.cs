@@ -9,7 +9,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
     /// <summary>The maximum key length, in characters.</summary>
     internal const int KeyLengthMax = 1024;
 
-    // The bytes reserved for a command's header, in addition to the changes.
+    // An allowance for a command's header. Only subtracted from the limit that the "too large" error reports.
     private const int HeaderBytesMax = 256;
 
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(30);

@@ -49,8 +49,8 @@ public sealed class GraftScheduleBuilder
     /// <summary>Adds a job that runs on a cron schedule.</summary>
     /// <param name="expression">
     /// Minute, hour, day of month, month and day of week, as in <c>30 3 * * MON-FRI</c>. An optional leading sixth
-    /// field gives the seconds. A time skipped by daylight saving time runs right after the transition, and a repeated
-    /// time runs once.
+    /// field gives the seconds. A time skipped by daylight saving time runs right after the transition. A repeated time
+    /// runs once, unless the second, minute or hour field contains <c>*</c>, a range or a step.
     /// </param>
     /// <param name="name">
     /// The name under which the cluster tracks the job. Must be unique, stable across releases, and at most 200

@@ -8,7 +8,10 @@ public sealed record JobStatus
     /// <summary>The job's name.</summary>
     public required string Name { get; init; }
 
-    /// <summary>A description of the schedule: an interval, or a cron expression and its time zone.</summary>
+    /// <summary>
+    /// A description of the schedule: an interval, a cron expression and its time zone, or a note that the application
+    /// no longer defines the job.
+    /// </summary>
     public required string Times { get; init; }
 
     /// <summary>The scheduled time of the last run, or null before the first.</summary>
@@ -17,7 +20,7 @@ public sealed record JobStatus
     /// <summary>When the last run started, by the leader's clock.</summary>
     public DateTimeOffset? Began { get; init; }
 
-    /// <summary>When the last run finished, or null while the run is in progress.</summary>
+    /// <summary>When the last run finished, or null before the first run and while a run is in progress.</summary>
     public DateTimeOffset? Ended { get; init; }
 
     /// <summary>The error of the last finished run, or null if that run succeeded.</summary>

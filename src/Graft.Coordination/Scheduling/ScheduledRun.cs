@@ -27,7 +27,8 @@ public sealed class ScheduledRun
     public ImmutableArray<DateTimeOffset> Missed { get; }
 
     /// <summary>
-    /// Whether this run was started before, on a node that failed or was stopped. Part of the work may already be done.
+    /// Whether this run was started before, on a node that then failed, stopped or lost leadership. Part of the work
+    /// may already be done.
     /// </summary>
     public bool IsRepeated { get; }
 

@@ -13,7 +13,8 @@ internal sealed record AnswerPart(
 )
 {
     /// <summary>
-    /// Whether the statements include a write. If so, reading the response must no longer report cancellation.
+    /// Whether the statements include a write. If so, reading the response must not report cancellation, because
+    /// callers assume that a canceled command had no effect.
     /// </summary>
     internal bool HasWritten { get; } = Statements.Any(static each => each.Bound.Text.Kind == StatementKind.Write);
 

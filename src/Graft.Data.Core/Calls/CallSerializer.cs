@@ -3,8 +3,8 @@ using Graft.Client;
 namespace Graft.Data;
 
 /// <summary>
-/// Runs a connection's calls one at a time, in the order in which they were made. This matches Microsoft's provider,
-/// whose calls always complete synchronously.
+/// Runs a connection's calls one at a time, in the order in which they were made. This matches
+/// <c>Microsoft.Data.Sqlite</c>, whose calls always complete synchronously.
 /// </summary>
 internal sealed class CallSerializer
 {

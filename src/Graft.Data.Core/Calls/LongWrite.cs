@@ -4,7 +4,7 @@ namespace Graft.Data;
 
 /// <summary>
 /// Executes a write whose response is larger than the log allows. The write runs in a separate interactive transaction,
-/// where response size is not limited.
+/// which streams a response of any size. With expected row counts, the limit is <see cref="Session.ReadBytesMax"/>.
 /// </summary>
 /// <param name="cluster">The client.</param>
 /// <param name="options">The transaction options.</param>

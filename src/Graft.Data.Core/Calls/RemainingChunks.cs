@@ -36,7 +36,8 @@ internal sealed class RemainingChunks(
     /// <summary>Makes the node discard the unread chunks, even while the next one is still being produced.</summary>
     public async ValueTask DisposeAsync()
     {
-        // CancelAsync would continue on another context.
+        // Don't use CancelAsync, which would run the callbacks on the thread pool, outside the current scheduling
+        // context.
         Cancel();
         try
         {

@@ -7,8 +7,9 @@ namespace Graft.Data;
 /// The exception thrown when a command fails. Has SQLite result codes, even for failures caused by the cluster.
 /// </summary>
 /// <remarks>
-/// The command had no effect unless <see cref="IsOutcomeUnknown"/> is true. Within a transaction, SQLite's rules apply:
-/// a failed statement leaves the transaction open.
+/// Outside a transaction, the command had no effect unless <see cref="IsOutcomeUnknown"/> is true or the command has
+/// its own <c>BEGIN</c> or <c>COMMIT</c>. Within a transaction, SQLite's rules apply: a failed statement leaves the
+/// transaction open, with the earlier statements applied.
 /// </remarks>
 public sealed class GraftSqlException : SqliteException
 {
@@ -26,8 +27,8 @@ public sealed class GraftSqlException : SqliteException
     public override bool IsTransient => IsSafeToRepeat;
 
     /// <summary>
-    /// Whether the outcome of a write could not be determined in time. The write may have taken effect or may still do
-    /// so.
+    /// Whether the outcome of a write could not be determined in time, or its result was lost. The write may have taken
+    /// effect or may still do so.
     /// </summary>
     public bool IsOutcomeUnknown => UnknownWrite is not null;
 

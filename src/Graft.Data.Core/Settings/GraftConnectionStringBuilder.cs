@@ -94,7 +94,7 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     }
 
     /// <summary>
-    /// Gets or sets how many seconds the first connection waits for a node to respond. The default is 15.
+    /// Gets or sets how many seconds opening a connection waits for a node to respond. The default is 15.
     /// </summary>
     public int ConnectTimeout
     {

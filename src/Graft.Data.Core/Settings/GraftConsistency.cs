@@ -14,7 +14,10 @@ public enum GraftConsistency
     /// <summary>Reads see a state that is at most <c>Max Staleness</c> old.</summary>
     Bounded,
 
-    /// <summary>Reads see all writes made through the same data source, but may miss other writes.</summary>
+    /// <summary>
+    /// Reads see all writes made through the same data source, but may miss other writes. If pooling is off, this
+    /// covers only the connection's own writes since it was opened.
+    /// </summary>
     Session,
 
     /// <summary>Reads see the current state of whichever node responds, which may be stale.</summary>

@@ -13,7 +13,7 @@ internal enum SessionValue
     TotalChanges,
 }
 
-/// <summary>A call to one of these functions in SQL text.</summary>
+/// <summary>A call in SQL text to a function that returns a <see cref="SessionValue"/>.</summary>
 /// <param name="Value">The function.</param>
 /// <param name="Start">The start offset of the call.</param>
 /// <param name="End">The offset after its closing parenthesis.</param>

@@ -11,7 +11,10 @@ internal sealed class StatementText
 
     private StatementText(string sql) => Sql = sql;
 
-    /// <summary>The statement, without its semicolon.</summary>
+    /// <summary>
+    /// The statement, without its semicolon. A command's only statement usually keeps the whole original text,
+    /// including any semicolon and comments.
+    /// </summary>
     internal string Sql { get; private set; }
 
     /// <summary>The kind of statement.</summary>
@@ -20,7 +23,10 @@ internal sealed class StatementText
     /// <summary>The first keyword, in uppercase.</summary>
     internal string Operation { get; private init; } = "";
 
-    /// <summary>The first table that the statement names, or empty if there is none.</summary>
+    /// <summary>
+    /// The first name after <c>FROM</c>, <c>INTO</c>, <c>UPDATE</c>, <c>TABLE</c> or <c>EXISTS</c>, which is usually a
+    /// table, or empty if there is none.
+    /// </summary>
     internal string Target { get; private init; } = "";
 
     /// <summary>
@@ -89,8 +95,8 @@ internal sealed class StatementText
             statements.Add(next.Take(sql, sql.Length));
         }
 
-        // A single statement can use the original text, unless the statement has session calls, whose offsets are
-        // relative to the first token.
+        // A single statement can use the original text, unless the statement has SessionCalls, such as changes(), whose
+        // offsets are relative to the first token.
         if (statements is [{ SessionCalls.Count: 0 } only])
         {
             only.Sql = sql;

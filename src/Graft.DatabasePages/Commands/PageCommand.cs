@@ -5,7 +5,9 @@ namespace Graft.DatabasePages;
 
 /// <summary>An entry of the page log.</summary>
 /// <param name="Kind">The kind of command.</param>
-/// <param name="Run">The run that the command belongs to, or zero for the command that begins a run.</param>
+/// <param name="Run">
+/// The run (one execution of the application) that the command belongs to, or zero for the command that begins a run.
+/// </param>
 /// <param name="Database">The name of the database.</param>
 /// <param name="Number">The transaction number, which increases within a run and database.</param>
 /// <param name="Part">The number of earlier parts of the transaction.</param>

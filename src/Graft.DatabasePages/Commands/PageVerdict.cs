@@ -8,6 +8,8 @@ internal enum PageVerdict : byte
     /// <summary>The command's run has ended or been superseded, so the command had no effect.</summary>
     RunIsOver = 1,
 
-    /// <summary>The command is invalid and changed nothing.</summary>
+    /// <summary>
+    /// The command is invalid and changed no database. Earlier parts of its transaction may have been discarded.
+    /// </summary>
     Refused = 2,
 }

@@ -15,7 +15,8 @@ namespace Graft.DatabasePages;
 /// if there is none.
 /// </param>
 /// <param name="IsContinued">
-/// Whether the initial state extends to the first commit record, without which the journal is invalid.
+/// Whether the initial state extends to the first commit record, without which the journal is invalid. True after
+/// restoring a snapshot that contains incomplete transactions.
 /// </param>
 internal sealed record JournalHead(
     ulong Generation,

@@ -46,7 +46,8 @@ internal sealed class PageImage : IDisposable
     }
 
     /// <summary>
-    /// Visits each page of each database once, in no particular order. Pages beyond a database's size are skipped.
+    /// Visits each page of each database once, in no particular order. Pages beyond a database's size are skipped, and
+    /// pages that were never written may be.
     /// </summary>
     /// <param name="visit">Receives the pages.</param>
     /// <param name="pause">Throttles reading, given the number of bytes read. Null for no throttling.</param>

@@ -3,9 +3,10 @@ using System.Text;
 
 namespace Graft.DatabasePages;
 
-/// <summary>Queries about the databases that any node can serve.</summary>
+/// <summary>Executes queries about the databases. Any node can serve these queries.</summary>
 /// <remarks>
-/// An empty query returns the list of databases. A database name returns all of that database's pages.
+/// An empty query returns the latest run and the list of databases. A database name returns the run number and all of
+/// that database's pages.
 /// </remarks>
 internal static class PageQuery
 {

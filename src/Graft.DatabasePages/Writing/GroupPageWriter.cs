@@ -18,7 +18,10 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
     public ValueTask<WriteResult> ForwardAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         group.WriteOwnedAsync(command, default, cancellation);
 
-    /// <summary>Finds the latest run on any node, and whether that run's application may still be running.</summary>
+    /// <summary>
+    /// Finds the cluster's latest run, on whichever node it took place, and whether that run's application may still be
+    /// running.
+    /// </summary>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <returns>
     /// The run number, or zero if there has been no run. If the run has ended, the next application may start

@@ -37,7 +37,7 @@ internal sealed class PageRun
     /// </param>
     /// <returns>
     /// <see cref="PageOutcome.Done"/> if the command is in the log, or <see cref="PageOutcome.RunIsOver"/> if another
-    /// run has begun or the operation was canceled.
+    /// run has begun, the operation was canceled, or a failure such as this node stopping prevented a retry.
     /// </returns>
     internal ValueTask<PageOutcome> EndAsync(CancellationToken cancellation = default) =>
         _log.EndRunAsync(Number, cancellation);

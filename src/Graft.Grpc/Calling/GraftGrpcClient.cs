@@ -15,7 +15,7 @@ namespace Graft.Grpc;
 /// Each call waits until a node can serve it, up to the timeout. A write either returns a result, is rejected with no
 /// effect, or has an unknown outcome, which <see cref="ResolveAsync"/> can determine.
 /// </para>
-/// <para>An application needs only one client, which uses one connection per node and one session.</para>
+/// <para>An application needs only one client, which uses one gRPC channel per node and one session at a time.</para>
 /// </remarks>
 public sealed class GraftGrpcClient : IDisposable
 {
@@ -33,7 +33,9 @@ public sealed class GraftGrpcClient : IDisposable
 #pragma warning restore CA2213
 
     /// <summary>Creates a client, which does not connect until the first call.</summary>
-    /// <param name="options">The nodes and timeouts. Later changes to the options have no effect.</param>
+    /// <param name="options">
+    /// The nodes and timeouts. The client keeps a reference, so do not modify the options afterwards.
+    /// </param>
     /// <param name="time">The clock for all timeouts. The default is the system clock.</param>
     /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     public GraftGrpcClient(GraftGrpcClientOptions options, TimeProvider? time = null)

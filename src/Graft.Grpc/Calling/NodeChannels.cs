@@ -2,7 +2,7 @@ using Grpc.Net.Client;
 
 namespace Graft.Grpc;
 
-/// <summary>The channels to all nodes. Calls stick to one node for as long as it responds.</summary>
+/// <summary>The channels to all nodes. Calls stick to one node until it fails to respond or cannot serve.</summary>
 internal sealed class NodeChannels : IDisposable
 {
     private readonly NodeChannel[] _channels;

@@ -8,8 +8,9 @@ namespace Graft.Grpc;
 /// <c>graft.proto</c>.
 /// </summary>
 /// <remarks>
-/// The services mapped by <c>MapGraftGrpc</c> already use this interceptor. To add it to your own services that call a
-/// node: <c>builder.Services.AddGrpc(options =&gt; options.Interceptors.Add&lt;GraftFailureInterceptor&gt;())</c>.
+/// The <c>graft.v1.Group</c> and <c>graft.v1.Members</c> services already use this interceptor. To add it to your own
+/// services that call a node: <c>builder.Services.AddGrpc(options =&gt;
+/// options.Interceptors.Add&lt;GraftFailureInterceptor&gt;())</c>.
 /// </remarks>
 public sealed class GraftFailureInterceptor : Interceptor
 {

@@ -6,8 +6,8 @@ namespace Graft.Grpc;
 public sealed class GraftGrpcOptions
 {
     /// <summary>
-    /// The groups that callers may access. By default this is only the first group. Coordination primitives such as
-    /// locks are kept in a separate group that other callers should not write to.
+    /// The groups that callers may access. By default this is only <see cref="GraftNode.DefaultGroup"/>. Coordination
+    /// primitives such as locks are kept in a separate group that other callers should not write to.
     /// </summary>
     public ISet<GroupId> Groups { get; } = new HashSet<GroupId> { GraftNode.DefaultGroup };
 }

@@ -37,7 +37,7 @@ internal sealed class NodeAccess
     internal ValueTask<GraftNode> NodeAsync(CancellationToken cancellation) =>
         _own is not null ? ValueTask.FromResult(_own) : _hosted!.UntilUpAsync(cancellation);
 
-    /// <summary>Returns the group that a request specifies. Zero means the first group.</summary>
+    /// <summary>Returns the group that a request specifies. Zero means <see cref="GraftNode.DefaultGroup"/>.</summary>
     /// <exception cref="RejectedException">The group is not served here, or the node did not start in time.</exception>
     internal async ValueTask<GraftGroup> GroupAsync(ulong requested, CancellationToken cancellation)
     {

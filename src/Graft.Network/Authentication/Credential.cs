@@ -99,8 +99,8 @@ public sealed class Credential
     }
 
     /// <summary>
-    /// Returns a short id that distinguishes a secret from others that are valid at the same time. The id reveals
-    /// nothing else about the secret.
+    /// Returns a short id that distinguishes a secret from others that are valid at the same time. The id is a 32-bit
+    /// hash, from which a randomly generated secret cannot be recovered.
     /// </summary>
     public static string SecretId(string secret) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"graft secret id {secret}")).AsSpan(0, 4));

@@ -3,7 +3,9 @@ using System.Security.Cryptography;
 namespace Graft.Network;
 
 /// <summary>Cryptographically random bytes for salts, nonces and tokens.</summary>
-/// <remarks>No control flow depends on their values, so the same seed still produces the same run.</remarks>
+/// <remarks>
+/// No control flow depends on their values, so a simulation with the same seed still produces the same run.
+/// </remarks>
 internal static class Entropy
 {
 #pragma warning disable RS0030 // Seeded bytes would be predictable, and a repeated salt would reuse a key.

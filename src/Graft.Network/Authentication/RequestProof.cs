@@ -40,7 +40,7 @@ internal sealed class RequestProof
     /// <param name="target">The request's path and query, exactly as sent.</param>
     /// <returns>The header value that follows <see cref="Scheme"/>.</returns>
     /// <exception cref="IOException">
-    /// The node requested an iteration count low enough to expose the password.
+    /// The node requested an iteration count that is low enough to expose the password, or excessively high.
     /// </exception>
     internal static string Create(
         Credential credential,
@@ -79,8 +79,8 @@ internal sealed class RequestProof
         return verifier.Accepts(Proof, Transcript(head, _bytes.AsSpan(HeadBytes), method, target));
     }
 
-    // A handshake transcript hashes a shorter input than this one, so a handshake proof is never valid for an HTTP
-    // request, or vice versa.
+    // A handshake transcript starts with the connection kind (1 to 3) instead of this label, so a handshake proof is
+    // never valid for an HTTP request, or vice versa.
     private static byte[] Transcript(ReadOnlySpan<byte> head, ReadOnlySpan<byte> name, string method, string target)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

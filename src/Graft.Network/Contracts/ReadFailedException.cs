@@ -8,8 +8,8 @@ namespace Graft;
 public sealed class ReadFailedException(RejectReason reason, string message) : GraftException(message)
 {
     /// <summary>
-    /// Gets the reason: there is no leader, the read timed out, the state machine has halted or is absent, or the node
-    /// is stopping.
+    /// Gets the reason, for example that there is no leader, the read timed out, the state machine has halted or is
+    /// absent, the node is stopping, or the entry that the read had to see was lost.
     /// </summary>
     public RejectReason Reason { get; } = reason;
 }

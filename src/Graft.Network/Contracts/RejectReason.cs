@@ -11,7 +11,7 @@ public enum RejectReason : byte
     /// <summary>The call was not rejected. In a failure response, this means that the outcome is unknown.</summary>
     None = 0,
 
-    /// <summary>This node is not the leader, and forwarding was disabled for the call.</summary>
+    /// <summary>This node is not the leader, or is transferring leadership, and the call was not forwarded.</summary>
     NotLeader = 1,
 
     /// <summary>No leader became known before the deadline.</summary>
@@ -39,7 +39,9 @@ public enum RejectReason : byte
     /// <summary>The session has expired or was closed. Its earlier writes may or may not have been applied.</summary>
     SessionExpired = 8,
 
-    /// <summary>The deadline passed before the command was appended to the log.</summary>
+    /// <summary>
+    /// The deadline passed before the command was appended to the log, or before a read-only call was served.
+    /// </summary>
     TimedOut = 9,
 
     /// <summary>The call needs this node's state machine, which has halted.</summary>

@@ -19,8 +19,8 @@ public sealed class UnknownOutcomeException(string message, WriteId write) : Gra
     public WriteId Write { get; } = write;
 
     /// <summary>
-    /// Whether the command took effect but the result was too large to transmit or retain. A retry fails in the same
-    /// way.
+    /// Whether the command took effect but the result is unavailable, usually because it was too large to transmit or
+    /// retain. A retry fails in the same way.
     /// </summary>
     public bool IsAnswerLost { get; init; }
 

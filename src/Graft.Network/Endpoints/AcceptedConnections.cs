@@ -17,7 +17,8 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
     // The connections that have not completed the handshake.
     private readonly SortedDictionary<ulong, AcceptedConnection> _unheard = [];
 
-    // Each peer's newest connection, and the latest incarnation of every peer that has ever connected.
+    // Each peer's newest connection, and the latest incarnation of every peer that has ever connected, up to
+    // PeerRecordsMax.
     private readonly SortedDictionary<NodeId, PeerReceiver> _receivers = [];
     private readonly SortedDictionary<NodeId, PeerRecord> _peerRecords = [];
     private ulong _lastNumber;
@@ -117,8 +118,8 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         return null;
     }
 
-    // Reject the node if we have seen a later incarnation, or the same incarnation with a longer log. Such a node is a
-    // zombie process or runs on a copy of the node's disk (bug M04 in docs/internals/museum.md).
+    // Reject the node if we have seen a later incarnation of it, or if it has previously reported a longer log. Such a
+    // node is a zombie process or runs on a copy of the node's disk (bug M04 in docs/internals/museum.md).
     private HelloRefusal? CheckIncarnation_NeedsLock(Hello hello) =>
         hello is { Kind: ConnectionKind.Peer, Node: { } node } && _peerRecords.TryGetValue(node, out PeerRecord? known)
             ? known.Validate(hello)

@@ -61,7 +61,7 @@ internal sealed class CallServer
             isSilent = watch.HasExpired;
         }
 
-        // Callbacks on the calls' cancellation tokens may run application code.
+        // Stop gathering inline work, because callbacks on the calls' cancellation tokens may run application code.
         InlineWork.End();
         _outbox.Close();
         _connection.Abort();
@@ -309,7 +309,7 @@ internal sealed class CallServer
             }
         }
 
-        // Callbacks on the token may run application code.
+        // Stop gathering inline work, because callbacks on the token may run application code.
         InlineWork.End();
         CancelQuietly(call);
     }

@@ -280,7 +280,8 @@ public sealed class Endpoint : IAsyncDisposable
     public void JudgeAgain() => _accepted.Reauthorize();
 
     /// <summary>
-    /// Closes the connections of all outbound links. The links reconnect immediately with an up-to-date handshake.
+    /// Closes the connections of all outbound links. The links reconnect with an up-to-date handshake, after about
+    /// <see cref="EndpointOptions.BackOffMin"/>.
     /// </summary>
     public void Redial()
     {

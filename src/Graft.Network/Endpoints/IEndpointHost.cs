@@ -4,8 +4,8 @@ namespace Graft.Network;
 
 /// <summary>The node that owns an <see cref="Endpoint"/> and handles the incoming traffic.</summary>
 /// <remarks>
-/// Methods are called on connection loops, concurrently in production. An exception from a method is treated as a bug
-/// and reported through <see cref="Faulted"/>.
+/// Methods are called on connection loops, concurrently in production. An exception from <see cref="ServeAsync"/> fails
+/// only that request. An exception from another method is treated as a bug and reported through <see cref="Faulted"/>.
 /// </remarks>
 public interface IEndpointHost : IHelloPolicy
 {

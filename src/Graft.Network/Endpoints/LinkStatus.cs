@@ -14,7 +14,10 @@ namespace Graft.Network;
 /// <param name="RoundTrip">
 /// The round-trip time of the last completed ping on this connection, or null before the first ping completes.
 /// </param>
-/// <param name="Drops">The number of messages dropped since the link was created.</param>
+/// <param name="Drops">
+/// The number of messages dropped since the link was created, excluding those that were lost with an established
+/// connection.
+/// </param>
 /// <param name="ClockOffset">
 /// How far the peer's wall clock is ahead of this node's; negative if the peer's clock is behind. Measured by the last
 /// completed ping and accurate to half a round trip. Null before the first ping completes.

@@ -52,9 +52,9 @@ internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
             );
         }
 
-        // A node appends to the log at startup, before any handshake, which could hide missing batches. So for a new
-        // incarnation, compare the log as found at startup. For an incarnation that is only reconnecting, compare the
-        // current log.
+        // A node appends to the log at startup, before any handshake, which could hide missing log batches. So for a
+        // new incarnation, compare the log as found at startup. For an incarnation that is only reconnecting, compare
+        // the current log.
         ulong reached = Volatile.Read(ref _durable);
         ulong reported = hello.Incarnation > incarnation ? hello.Log.Found : hello.Log.Durable;
         bool isOlder = reported < reached || (hello.Incarnation == incarnation && hello.Log.Found != log.Found);

@@ -19,8 +19,8 @@ public interface IHelloPolicy
     Epoch Epoch => Epoch.None;
 
     /// <summary>
-    /// Gets the extent of this node's log, or the default value to report none. Read on any thread, for every outbound
-    /// handshake and whenever a link writes.
+    /// Gets the extent of this node's log, or the default value to report none. Read on any thread, for every handshake
+    /// of an outbound peer link and whenever a link writes.
     /// </summary>
     LogExtent Log => default;
 

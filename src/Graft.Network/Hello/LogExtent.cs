@@ -1,7 +1,8 @@
 namespace Graft.Network;
 
 /// <summary>
-/// The extent of a node's log, in batch numbers. Batch numbers only increase during the lifetime of a data directory.
+/// The extent of a node's log, in batch numbers. A batch is the unit in which the log is written and made durable.
+/// Batch numbers only increase during the lifetime of a data directory.
 /// </summary>
 /// <param name="Found">The last batch that the node found at startup.</param>
 /// <param name="Durable">The last batch that is currently durable.</param>

@@ -38,7 +38,10 @@ public enum RefusalCode : ushort
     /// </summary>
     Unauthorized = 7,
 
-    /// <summary>There are too many connections. Values: the current count and the limit.</summary>
+    /// <summary>
+    /// There are too many connections. Values: the current count and the limit. Also sent, with both values zero, when
+    /// authentication attempts are throttled.
+    /// </summary>
     Busy = 8,
 
     /// <summary>The node is shutting down. Both values are zero.</summary>
@@ -54,8 +57,9 @@ public enum RefusalCode : ushort
     OtherEpoch = 11,
 
     /// <summary>
-    /// The sender's log is shorter than the extent that the sender previously reported as durable, so the data
-    /// directory is an older copy. Values: the last durable batches.
+    /// The sender's log is shorter than the extent that the sender previously reported as durable, or the sender has
+    /// started the same incarnation twice, so the data directory is an older copy. Values: the last durable log
+    /// batches.
     /// </summary>
     OlderLog = 12,
 }

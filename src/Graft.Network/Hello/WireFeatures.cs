@@ -3,7 +3,10 @@ namespace Graft.Network;
 /// <summary>The protocol's optional features, one bit each (docs/internals/wire-format.md, section 3).</summary>
 internal static class WireFeatures
 {
-    /// <summary>The dialing side of a peer connection reports its last durable batch whenever that changes.</summary>
+    /// <summary>
+    /// The dialing side of a peer connection reports its last durable log batch (<see cref="LogExtent.Durable"/>)
+    /// whenever that changes.
+    /// </summary>
     internal const ulong ReportsDurable = 1;
 
     /// <summary>All features that this build supports.</summary>

@@ -80,8 +80,8 @@ public static class CallMethod
     public const ushort Vitals = 13;
 
     /// <summary>
-    /// Lists the cluster's groups other than the first, including all that were created before the call. No request
-    /// body. Response: <see cref="GroupList"/>. Only nodes may call this method.
+    /// Lists the cluster's groups other than the default group, including all that were created before the call. No
+    /// request body. Response: <see cref="GroupList"/>. Only nodes may call this method.
     /// </summary>
     public const ushort ListGroups = 14;
 

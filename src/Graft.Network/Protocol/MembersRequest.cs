@@ -10,8 +10,8 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// <code>
-/// flags u8 (1 compare, 2 stop the removed, 4 force) · [expected index varint] · count u16 · per edit: verb u8, node
-/// u64
+/// flags u8 (1 compare, 2 stop the removed, 4 force) · [expected index varint]
+/// · count u16 · per edit: verb u8, node u64
 /// · count u16 · per address: node u64, length u8, UTF-8
 /// </code>
 /// The verbs are encoded as <c>add 1, add learner 2, add witness 3, promote 4, demote 5, remove 6</c>.

@@ -10,7 +10,7 @@ namespace Graft.Network;
 /// <code>
 /// per field, in any order: number u8 · below 128: value varint; from 128 on: length u16, UTF-8
 /// </code>
-/// Unknown values are omitted and readers skip unknown fields, because nodes are queried during rolling upgrades.
+/// Null values are omitted and readers skip unknown fields, because nodes are queried during rolling upgrades.
 /// </remarks>
 public sealed record NodeVitals
 {

@@ -213,8 +213,8 @@ public sealed class Roster
     /// Cancels without rolling back: the new node remains a learner, or a change already submitted proceeds.
     /// </param>
     /// <exception cref="MembershipRefusedException">
-    /// The replacement was not started, or the new node is too slow (<see cref="MembershipRefusal.NotCaughtUp"/>). In
-    /// the latter case the new node remains a learner and can be removed.
+    /// The replacement was not started, or the new node did not catch up (<see cref="MembershipRefusal.NotCaughtUp"/>).
+    /// In the latter case the new node remains a learner and can be removed.
     /// </exception>
     /// <exception cref="RejectedException">
     /// No leader accepted a step in time. The new node may already be a learner; check with <see cref="ListAsync"/> and

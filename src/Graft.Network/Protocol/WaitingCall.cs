@@ -23,7 +23,9 @@ public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAd
     /// </summary>
     public static readonly NodeId Expected = new(ulong.MaxValue);
 
-    /// <summary>The refusal message that a waiting node sends to all other connections.</summary>
+    /// <summary>
+    /// The refusal message that a waiting node sends to other connections, with <see cref="RefusalCode.NotReady"/>.
+    /// </summary>
     public const string Refusal = "This node has no data and waits for a cluster.";
 
     /// <summary>Serializes the request to its wire format.</summary>

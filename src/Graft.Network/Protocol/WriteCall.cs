@@ -5,8 +5,8 @@ namespace Graft.Network;
 /// <summary>The request body of <see cref="CallMethod.Write"/>.</summary>
 /// <remarks>
 /// <code>
-/// form u8 · flags u8 (bit 0: local only) · session varint · sequence varint · answered below varint · command: the
-/// rest
+/// form u8 · flags u8 (bit 0: local only) · session varint · sequence varint · answered below varint
+/// · command: the rest
 /// </code>
 /// </remarks>
 /// <param name="Form">The kind of write.</param>

@@ -29,10 +29,10 @@ public enum WriteForm : byte
     /// <summary>Reports the digest that a node computed.</summary>
     ReportDigest = 8,
 
-    /// <summary>Adds a group to the cluster. Appears only in the first group's log.</summary>
+    /// <summary>Adds a group to the cluster. Appears only in the default group's log.</summary>
     CreateGroup = 9,
 
-    /// <summary>Deletes a group from the cluster. Appears only in the first group's log.</summary>
+    /// <summary>Deletes a group from the cluster. Appears only in the default group's log.</summary>
     DeleteGroup = 10,
 
     /// <summary>Makes all nodes skip an earlier entry that crashes the process when applied.</summary>

@@ -64,7 +64,7 @@ internal static unsafe partial class Epoll
     /// <summary>Blocks until at least one socket has an event.</summary>
     /// <param name="poller">The epoll file descriptor.</param>
     /// <param name="ready">Receives as many events and socket ids as fit.</param>
-    /// <returns>The number of events, or zero if a signal interrupted the wait.</returns>
+    /// <returns>The number of events, or zero if a signal interrupted the wait or the system call failed.</returns>
     internal static int Wait(int poller, Span<(uint Events, ulong Id)> ready)
     {
         byte* each = stackalloc byte[EventBytesMax * ready.Length];

@@ -5,8 +5,8 @@ using System.Threading.Tasks.Sources;
 namespace Graft.Network;
 
 /// <summary>
-/// A socket stream for one reader and one writer at a time, whose continuations run on <see cref="SocketPoller"/>
-/// threads.
+/// A socket stream for one reader and one writer at a time, whose continuations normally run on
+/// <see cref="SocketPoller"/> threads. Under load, and after an abort or a cancellation, they run on the thread pool.
 /// </summary>
 internal sealed class PolledStream : Stream, IThreadPoolWorkItem
 {

@@ -7,8 +7,8 @@ namespace Graft.Network;
 
 /// <summary>The production transport: TCP, optionally with TLS or mutual TLS.</summary>
 /// <remarks>
-/// This class is the only place where real threads and clocks enter the network layer. Continuations originate on the
-/// thread pool and resume on the awaiting context.
+/// Continuations originate on the socket poller's threads or on the thread pool, and resume on the awaiting context. A
+/// simulation replaces this class, because it depends on real threads and clocks.
 /// </remarks>
 public sealed class SocketNetwork : INetwork
 {
@@ -16,7 +16,7 @@ public sealed class SocketNetwork : INetwork
     private readonly CertificateFiles? _certificates;
 
     /// <summary>
-    /// Creates the transport. Certificates are loaded at the first handshake, which fails if they are unreadable.
+    /// Creates the transport. Certificates are loaded on first use, and a handshake fails if they are unreadable.
     /// </summary>
     /// <param name="options">The connection and listener options. Plain TCP is used if omitted.</param>
     /// <exception cref="ArgumentException">

@@ -13,8 +13,8 @@ public sealed record SocketNetworkOptions
     public int Backlog { get; init; } = 512;
 
     /// <summary>
-    /// A callback for successful and failed certificate reloads. The callback runs during a handshake, on that
-    /// handshake's thread.
+    /// A callback for successful and failed certificate reloads. The callback runs on the thread that detected the
+    /// change: during a handshake, or while reading <see cref="SocketNetwork.CertificateExpires"/>.
     /// </summary>
     public Action<NetworkEvent>? Happened { get; init; }
 }

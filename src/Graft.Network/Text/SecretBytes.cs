@@ -2,10 +2,7 @@ using System.Text;
 
 namespace Graft.Network;
 
-/// <summary>
-/// Strictly decodes a file that contains passwords, tokens or secrets. This source file is compiled into each project
-/// that reads such files.
-/// </summary>
+/// <summary>Strictly decodes a file that contains passwords, tokens or secrets.</summary>
 /// <remarks>
 /// The framework's readers replace invalid bytes with U+FFFD, so two passwords that differ only in invalid bytes would
 /// compare as equal.

@@ -35,7 +35,8 @@ public interface IConnection : IAsyncDisposable
     string RemoteName { get; }
 
     /// <summary>
-    /// The names in the peer's certificate, subject alternative names first. Empty without mutual TLS.
+    /// The names in the peer's certificate, subject alternative names first. Empty if the peer presented no
+    /// certificate, as on an accepted connection without mutual TLS.
     /// </summary>
     IReadOnlyList<string> PeerNames { get; }
 

@@ -8,7 +8,8 @@ public interface IListener : IAsyncDisposable
 
     /// <summary>Waits for the next connection. Returns null once the listener is disposed.</summary>
     /// <remarks>
-    /// A connection that fails during setup, for example in the TLS handshake, is skipped without an error.
+    /// A connection that the remote side resets before the accept completes is skipped without an error. The TLS
+    /// handshake happens later, in <see cref="IConnection.OpenAsync"/>.
     /// </remarks>
     /// <exception cref="IOException">
     /// Accepting failed, for example because the process is out of file handles. The listener remains usable; retry

@@ -5,7 +5,8 @@ namespace Graft.Network;
 /// (<see cref="MemoryNetwork"/>).
 /// </summary>
 /// <remarks>
-/// All code above this interface runs on the ambient scheduling context and an injected clock. Thread-safe.
+/// The network code above this interface uses an injected clock and can run under a simulator's scheduling context.
+/// Thread-safe.
 /// </remarks>
 public interface INetwork
 {

@@ -39,7 +39,9 @@ public enum NetworkEventKind
     /// <summary>A link failed to connect. Reported when the reason changes, not for every attempt.</summary>
     LinkFailed,
 
-    /// <summary>An append was dropped because received messages already use too much memory.</summary>
+    /// <summary>
+    /// An append, or a whole batch of messages, was dropped because received messages already use too much memory.
+    /// </summary>
     AppendDropped,
 
     /// <summary>A request was rejected because too many are in flight.</summary>

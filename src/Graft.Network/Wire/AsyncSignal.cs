@@ -9,8 +9,8 @@ namespace Graft.Network;
 /// into one.
 /// </summary>
 /// <remarks>
-/// May be set from any thread. The loop resumes on its own scheduling context, never on the stack of the thread that
-/// sets the signal. Unlike a semaphore, this class does not allocate.
+/// May be set from any thread. The loop never resumes inside the call that sets the signal, but may run on the same
+/// thread afterward (see <see cref="LoopWork"/>). Unlike a semaphore, this class does not allocate for each wait.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AsyncSignal : IValueTaskSource, ILongWork
@@ -34,7 +34,10 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     /// <summary>The kind of work that the loop does between waits.</summary>
     public LoopWork Work { get; init; }
 
-    /// <summary>Whether the loop is running inline on a borrowed thread that has other work to do.</summary>
+    /// <summary>
+    /// Whether the loop is running inline on a borrowed thread that has other work to do (see
+    /// <see cref="InlineWork"/>).
+    /// </summary>
     internal bool IsInline { get; private set; }
 
     /// <summary>Wakes the loop, or makes the next wait complete immediately. Thread-safe.</summary>

@@ -81,8 +81,8 @@ internal static class CallCodec
         return head;
     }
 
-    // The cap on a request's timeout. Durations are rounded up below, so a deadline one tick away does not count as
-    // expired.
+    // The cap on a request's timeout. The Milliseconds method rounds durations up, so a deadline one tick away does not
+    // count as expired.
     private const uint DayMilliseconds = 86_400_000;
 
     private static uint Milliseconds(TimeSpan span) =>

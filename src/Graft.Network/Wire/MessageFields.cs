@@ -1,6 +1,9 @@
 namespace Graft.Network;
 
-/// <summary>The fields present in an encoded message. An absent field is zero.</summary>
+/// <summary>
+/// The fields present in an encoded message. An absent field is zero, except for the cluster and the sender's
+/// incarnation, which then come from the handshake.
+/// </summary>
 [Flags]
 internal enum MessageFields : ushort
 {

@@ -3,7 +3,9 @@ using System.Diagnostics;
 
 namespace Graft.Network;
 
-/// <summary>A timer whose callback runs on a node thread instead of the thread pool.</summary>
+/// <summary>
+/// A timer whose callback runs on a node thread, or on the timer thread itself, instead of the thread pool.
+/// </summary>
 /// <remarks>
 /// One thread serves all of these timers. There are few: one for each node's deadlines and one per peer link.
 /// </remarks>

@@ -49,9 +49,9 @@ internal sealed class Outbox
     internal Action? OnSpaceFreed { get; set; }
 
     /// <summary>
-    /// Returns the last durable batch of this node's log. Read for every write: if the value has changed, the write
-    /// ends with a frame that reports the new value. The peer thus learns how much of the log our votes and
-    /// acknowledgments depend on. Null if the peer does not support that frame.
+    /// Returns the number of the last durable write batch in this node's log. Read for every write to the connection:
+    /// if the value has changed, the write ends with a frame that reports the new value. The peer thus learns how much
+    /// of the log our votes and acknowledgments depend on. Null if the peer does not support that frame.
     /// </summary>
     internal Func<ulong>? Durable { get; set; }
 
@@ -251,7 +251,8 @@ internal sealed class Outbox
         }
     }
 
-    // Under sustained traffic, the loop would otherwise never release a borrowed thread that has other work to do.
+    // A borrowed thread runs the loop inline (see InlineWork) and has other work to do. Under sustained traffic, the
+    // loop would otherwise never release that thread.
     private async Task LeaveBorrowedThreadAsync()
     {
         _signal.EndInline();

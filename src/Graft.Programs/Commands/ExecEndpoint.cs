@@ -7,9 +7,9 @@ namespace Graft.Programs;
 /// The endpoint through which <c>graft exec</c> asks the local node to run a command alongside the application.
 /// </summary>
 /// <remarks>
-/// The endpoint is a Unix socket in the data directory, to which only the node's user and root can connect. Linux's
-/// abstract socket namespace would be unsafe: names there have no owner, so any user could claim the name first and
-/// receive other users' file descriptors.
+/// The endpoint is a Unix socket in the data directory. The supervisor runs commands only for the application's user
+/// and root. Linux's abstract socket namespace would be unsafe: names there have no owner, so any user could claim the
+/// name first and receive other users' file descriptors.
 /// </remarks>
 internal sealed class ExecEndpoint : IAsyncDisposable
 {

@@ -65,7 +65,10 @@ internal sealed class AppProxy : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops accepting clients and waits briefly for in-flight requests.</summary>
+    /// <summary>
+    /// Stops accepting clients. In HTTP mode, waits briefly for in-flight requests; raw TCP connections are closed
+    /// immediately.
+    /// </summary>
     public ValueTask DisposeAsync() => _proxy.DisposeAsync();
 
     /// <exception cref="AppUnavailableException">The application could not be reached in time.</exception>

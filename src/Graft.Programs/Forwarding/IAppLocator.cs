@@ -3,7 +3,10 @@ namespace Graft.Programs;
 /// <summary>Locates and connects to the application, wherever in the cluster it runs. Thread-safe.</summary>
 internal interface IAppLocator
 {
-    /// <summary>The reason that the last attempt to reach the application failed, or empty if none has.</summary>
+    /// <summary>
+    /// The reason that the last attempt to reach the application failed. Empty if none has failed, or if a client has
+    /// been connected since.
+    /// </summary>
     string LastError { get; }
 
     /// <summary>
@@ -19,8 +22,8 @@ internal interface IAppLocator
     ValueTask<ProgramStream> ConnectAsync(int port, CancellationToken cancellation);
 
     /// <summary>
-    /// Re-checks where the application should run, and closes connections to other machines so that nothing more is
-    /// sent over them.
+    /// Re-checks where the application should run, and closes connections that lead to any other machine, so that
+    /// nothing more is sent over them.
     /// </summary>
     void Refresh();
 }

@@ -9,7 +9,7 @@ internal static class LoopbackPort
     private static readonly IPAddress[] Addresses = [IPAddress.Loopback, IPAddress.IPv6Loopback];
 
     /// <summary>Connects to a port.</summary>
-    /// <returns>Null if nothing is listening on the port.</returns>
+    /// <returns>Null if connecting failed, usually because nothing is listening on the port.</returns>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     internal static async ValueTask<ProgramStream?> ConnectAsync(int port, CancellationToken cancellation)
     {

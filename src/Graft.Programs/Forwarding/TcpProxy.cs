@@ -109,7 +109,7 @@ internal sealed class TcpProxy : IAsyncDisposable
             }
             catch (SocketException exception)
             {
-                // Out of file descriptors. Wait for another connection to close.
+                // Usually the process is out of file descriptors. Wait for another connection to close.
                 _log.Lost(exception.Message);
                 await Task.Delay(Pause, _time, CancellationToken.None);
             }
@@ -148,7 +148,7 @@ internal sealed class TcpProxy : IAsyncDisposable
         }
     }
 
-    // Copies in both directions. Either side may half-close and keep reading.
+    // Copies in both directions until the application's output ends. The client may half-close and keep reading.
     private async Task JoinAsync(NetworkStream caller, Socket socket, ProgramStream program)
     {
         using var finished = CancellationTokenSource.CreateLinkedTokenSource(_ended);

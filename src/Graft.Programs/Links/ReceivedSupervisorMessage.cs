@@ -15,7 +15,9 @@ internal sealed class ReceivedSupervisorMessage(MessageHeader header) : IDisposa
 
     internal SupervisorMessage Kind => (SupervisorMessage)Header.Kind;
 
-    /// <summary>Whether the header's flag is set.</summary>
+    /// <summary>
+    /// Whether the header's only flag is set. In a Pages message, the flag marks the commit's last part.
+    /// </summary>
     internal bool IsYes => (Header.Flags & MessageHeader.Yes) != 0;
 
     internal ReadOnlyMemory<byte> Body => Buffer;

@@ -39,9 +39,11 @@ internal static class ContentDigest
 
     /// <summary>Computes the digest of the database at a path.</summary>
     /// <param name="path">The main file.</param>
-    /// <param name="hashes">If not null, receives the hashes of the main file's pages, in order.</param>
+    /// <param name="hashes">
+    /// If not null, receives the hashes of the main file's pages, in order, with 0 for a page that the WAL supersedes.
+    /// </param>
     /// <param name="cancellation">Cancels the computation.</param>
-    /// <returns>Null if the file isn't a SQLite database, or has a rollback journal.</returns>
+    /// <returns>Null if the file is missing, isn't a SQLite database, or has a non-empty rollback journal.</returns>
     internal static ulong? Compute(string path, List<ulong>? hashes, CancellationToken cancellation)
     {
         if (!File.Exists(path) || new FileInfo(path + "-journal") is { Exists: true, Length: > 0 })

@@ -46,7 +46,7 @@ internal static class PageMembers
     /// </summary>
     /// <param name="main">The members of the cluster.</param>
     /// <param name="pages">The members of the page group.</param>
-    /// <returns>Empty if all members have the pages.</returns>
+    /// <returns>Empty if every voter of the cluster is also a voter in the page group.</returns>
     internal static string DescribeMissing(Membership main, Membership pages)
     {
         int voters = 0;

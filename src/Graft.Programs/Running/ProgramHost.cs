@@ -216,7 +216,7 @@ internal sealed class ProgramHost(
             ?? FindMachineNaming(unnamed, named, all);
         if (next is null && added.Length == 0)
         {
-            // The default group will have a leader soon, because both groups have the same members.
+            // The default group will have a leader soon, because both groups normally have the same members.
             await _main.WaitAsync(ReadConsistency.Linearizable, cancellation: cancellation);
             if (IsLedElsewhere() && _main.Leader is { } other && await pages.IsMemberHaltedAsync(other))
             {
@@ -288,7 +288,8 @@ internal sealed class ProgramHost(
         return catalog;
     }
 
-    // Returns whether the log lacks a file, or null if the run is already over.
+    // Returns whether the application starts with an existing file that the log doesn't have yet, or null if the run is
+    // already over.
     private async Task<bool?> MakeFilesAsync(
         PageRun run,
         IReadOnlyList<ProgramDatabase> databases,

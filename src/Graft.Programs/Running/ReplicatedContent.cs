@@ -13,8 +13,8 @@ namespace Graft.Programs;
 /// <remarks>
 /// The record has 32 bytes: the <see cref="ContentDigest"/> after the last commit, the digest before that commit (a
 /// crash can keep the application from completing a commit that a quorum has stored), and the boot ID while a run is in
-/// progress. Each commit rewrites the record, without fsync. At worst, a missing or outdated record causes an
-/// unnecessary copy to be kept.
+/// progress. Each commit rewrites the record, but only the first write of a run is fsynced. At worst, a missing or
+/// outdated record causes an unnecessary copy to be kept.
 /// </remarks>
 /// <param name="recordPath">The path of the record, in the node's data directory.</param>
 /// <param name="boot">The current boot.</param>
@@ -154,8 +154,9 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
             || IsLeftByPowerFailure(path, new Guid(record.AsSpan(16)));
     }
 
-    // Neither the database nor the record is fsynced, so they may not match after a power failure. But if the system
-    // went down during a run and nothing has touched the files since, all of their contents come from that run.
+    // Neither the database nor the record is fsynced on each commit, so they may not match after a power failure. But
+    // if the system went down during a run and nothing has touched the files since, all of their contents come from
+    // that run.
     private bool IsLeftByPowerFailure(string path, Guid bootOfRun)
     {
         if (bootOfRun == Guid.Empty || boot.Id == Guid.Empty || bootOfRun == boot.Id)

@@ -24,7 +24,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     // A loaded SQL script has far more statements than an ordinary request.
     private const long LoadSteps = SqlRequest.StepBudgetMax;
 
-    // Roughly the largest script that fits in that step budget.
+    // Roughly the largest script that can run within the LoadSteps budget.
     private const long TextBytesMax = 256 << 20;
 
     private const string IdempotencyKey = "Idempotency-Key";
@@ -102,7 +102,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
     /// <summary>
     /// Handles a request that may mix reads and writes: as a plain query if every statement only reads, otherwise as
-    /// one log entry.
+    /// one replicated write.
     /// </summary>
     internal async Task RequestAsync(RequestContext exchange)
     {
@@ -455,8 +455,8 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         }
     }
 
-    // Each of many concurrent readers can hold this much memory, and the same amount again while the response is
-    // rendered.
+    // The largest max_bytes for a response that isn't streamed. Each of many concurrent readers can hold this much
+    // memory, and the same amount again while the response is rendered.
     private const int AnswerBytesMax = 64 * 1024 * 1024;
 
     private static SqlRequest RequestOf(RequestContext exchange, IReadOnlyList<SqlStatement> statements)
@@ -468,7 +468,8 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             User = exchange.Caller.UserOfWrites,
             Sender = exchange.Caller.Sender,
 
-            // Each INSERT returns a separate result, and requests with tens of thousands of them are common.
+            // Don't limit the response size: each INSERT returns a separate result, and requests with tens of thousands
+            // of them are common.
             AnswerBytesMax = int.MaxValue,
         };
         return request with { StepBudget = BudgetOf(exchange, request.StepBudget) };

@@ -10,13 +10,13 @@ namespace Graft.Server;
 /// <summary>Streams server-sent events to one client: leadership, replication progress and alarms.</summary>
 /// <remarks>
 /// (1) <c>hello</c> is sent first. <c>raft</c> reports a change of leader, term or membership. <c>status</c> carries
-/// the full cluster status, only after a change, and at most four times a second unless the leader changes.
-/// <c>alert</c> carries an alarm. <c>metric</c> and <c>log</c> are opt-in: the vitals of <c>/status</c> once a second,
-/// and a description of each newly committed entry. (2) Only alarms are buffered for a client. A slow client receives
-/// fewer status events, always the latest. (3) An event's ID records the client's position in the log and in the
-/// alarms. A client that reconnects with the ID resumes there. If the ID is from an earlier run of this server, or
-/// later alarms have been discarded, the client receives <c>resync</c> and should fetch everything again. (4) The
-/// stream closes when the client's credentials are no longer valid.
+/// the full cluster status, only after a change, and at most four times a second unless the node's timeline records an
+/// event, such as a new leader. <c>alert</c> carries an alarm. <c>metric</c> and <c>log</c> are opt-in: the vitals of
+/// <c>/status</c> once a second, and a description of each newly committed entry. (2) Only alarms are buffered for a
+/// client. A slow client receives fewer status events, always the latest. (3) An event's ID records the client's
+/// position in the log and in the alarms. A client that reconnects with the ID resumes there. If the ID is from an
+/// earlier run of this server, or later alarms have been discarded, the client receives <c>resync</c> and should fetch
+/// everything again. (4) The stream closes when the client's credentials are no longer valid.
 /// </remarks>
 internal sealed class EventStream(
     ClusterView cluster,

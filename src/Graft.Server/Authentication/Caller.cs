@@ -10,7 +10,10 @@ namespace Graft.Server;
 /// <param name="ProvedBy">The verifier that authenticated the login.</param>
 internal sealed record Caller(string Name, AccountRights Rights, Login? Login = null, Verifier? ProvedBy = null)
 {
-    /// <summary>The anonymous caller, used when authentication is off.</summary>
+    /// <summary>
+    /// An anonymous caller with full access, as when the secret file allows anonymous access. A node without a secret
+    /// uses <see cref="Anonymous"/> instead.
+    /// </summary>
     internal static Caller Anybody { get; } = new("anybody", AccountRights.None with { IsAdministrator = true });
 
     /// <summary>

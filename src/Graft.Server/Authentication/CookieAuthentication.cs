@@ -6,7 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// Cookie authentication for browsers, and the login links that lead to a cookie (docs/internals/security.md, 9).
+/// Cookie authentication for browsers, and the login links that lead to a cookie (docs/internals/security.md, section
+/// 9).
 /// </summary>
 /// <param name="authenticator">Authenticates logins.</param>
 /// <param name="cluster">
@@ -101,7 +102,7 @@ internal sealed class CookieAuthentication(
         return (Write(link, caller), link.Expires);
     }
 
-    /// <summary>Redeems a link ticket, which works only once.</summary>
+    /// <summary>Redeems a link ticket, which works only once on each node.</summary>
     /// <returns>
     /// The user and the session's expiry, or null if the ticket is invalid or was already used on this node.
     /// </returns>

@@ -48,7 +48,10 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
     /// <summary>The reason why this node can't verify users and tokens, or null if it can.</summary>
     internal AccountState? Unavailable => authenticator.Unavailable;
 
-    /// <summary>Returns whether clients are refused only until this node has caught up, after a brief wait.</summary>
+    /// <summary>
+    /// Waits briefly for this node to catch up, and then returns whether clients are still refused because the accounts
+    /// are not current. Always false on a witness.
+    /// </summary>
     internal async ValueTask<bool> IsCatchingUpAsync(CancellationToken cancellationToken)
     {
         if (authenticator.Unavailable is not null)

@@ -39,7 +39,9 @@ internal sealed class LoginThrottle(TimeProvider time)
     private readonly Dictionary<(string Place, string? Name), Count> _counts = [];
     private readonly HashSet<(string Place, string Name)> _succeeded = [];
 
-    /// <summary>Receives one warning when a name starts to fail repeatedly.</summary>
+    /// <summary>
+    /// Receives one warning when logins with a name or token, or from an address, start to fail repeatedly.
+    /// </summary>
     internal Action<string>? Slowed { get; init; }
 
     /// <summary>

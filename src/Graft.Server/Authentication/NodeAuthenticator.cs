@@ -76,7 +76,10 @@ internal sealed class NodeAuthenticator(
     /// <summary>
     /// The account state that prevents this node from serving clients, or null if clients can be served.
     /// </summary>
-    /// <remarks>This is the only check of the state. Only callers with the cluster secret bypass it.</remarks>
+    /// <remarks>
+    /// Every rejection because of stale accounts is based on this property. Callers with the cluster secret bypass the
+    /// check, and the value is always null while <see cref="IsOpen"/> is true.
+    /// </remarks>
     internal AccountState? Unavailable => State() is not AccountState.Current and var state && !IsOpen ? state : null;
 
     /// <summary>The keys for session tickets. The first one signs, and all are accepted.</summary>
@@ -356,7 +359,8 @@ internal sealed class NodeAuthenticator(
     /// </summary>
     internal Verifier DummyVerifier(Login login)
     {
-        // As with a real account, the same name gets the same salt every time and on every node.
+        // As with a real account, the same name gets the same salt every time, and on every node that has the same
+        // cluster secret.
         byte[] key = HMACSHA256.HashData(PageKeys[0], "salts of nobody"u8);
         byte[] derived = HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(login.Name));
         return login.Kind == LoginKind.User

@@ -11,7 +11,7 @@ internal sealed class RequestNonces(TimeProvider time)
 {
     private const int HeadBytes = 16;
 
-    // More than a client uses even if it fetches a nonce before every request.
+    // The limit on recorded nonces: more than a client uses in a minute, even if it fetches one before every request.
     private const int UsedMax = 100_000;
 
     private static readonly long Lifetime = (long)TimeSpan.FromMinutes(1).TotalMilliseconds;

@@ -3,7 +3,10 @@ namespace Graft.Server;
 /// <summary>The permission that a request requires.</summary>
 internal enum RequiredPermission
 {
-    /// <summary>No authentication. Used for health probes, which have no credentials.</summary>
+    /// <summary>
+    /// No authentication before the handler runs. Used for health probes, which have no credentials, and for routes
+    /// that do their own authentication.
+    /// </summary>
     Nothing,
 
     /// <summary>Any authenticated user.</summary>

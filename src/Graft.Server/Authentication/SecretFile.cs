@@ -2,7 +2,7 @@ using Graft.Network;
 
 namespace Graft.Server;
 
-/// <summary>The cluster secrets, reloaded when their file changes (docs/internals/security.md, 2).</summary>
+/// <summary>The cluster secrets, reloaded when their file changes (docs/internals/security.md, section 2).</summary>
 /// <remarks>
 /// The file has one secret per line. This node authenticates with the first and accepts all of them. Anonymous access
 /// is allowed while the file contains a line with only <c>*</c>. If the file becomes unreadable or contains no secret,
@@ -28,7 +28,7 @@ internal sealed class SecretFile
     /// <param name="time">The clock. The file is checked at most once per second.</param>
     /// <param name="log">Receives log messages for the operator.</param>
     /// <exception cref="ArgumentException">
-    /// The file can't be read, or contains no secret that is long enough.
+    /// The file can't be read, contains no secret, or contains a secret that is too short.
     /// </exception>
     internal SecretFile(string path, TimeProvider time, Action<string>? log = null)
     {

@@ -11,9 +11,9 @@ namespace Graft.Server;
 /// A signed session ticket that a browser presents instead of a password: the identity, the expiry and a signature.
 /// </summary>
 /// <remarks>
-/// Tickets are stateless, so every node accepts them, even without a leader. The signature covers the login's verifier
-/// and permissions. A ticket therefore becomes invalid when the password or a permission changes, or when the secret
-/// that signed it is replaced.
+/// Tickets are stateless, so every node with the cluster secret accepts them, even without a leader. The signature
+/// covers the login's verifier and permissions. A ticket therefore becomes invalid when the password or a permission
+/// changes, or when the secret that signed it is replaced.
 /// </remarks>
 /// <param name="IsLink">Whether this is a single-use login link rather than a cookie.</param>
 /// <param name="Kind">The kind of login.</param>

@@ -1,8 +1,8 @@
 namespace Graft.Server;
 
 /// <summary>
-/// The resource limits for unauthenticated clients, for every protocol over HTTP (docs/internals/security.md, 7). They
-/// are separate from the budgets that authenticated clients share.
+/// The resource limits for unauthenticated clients, for every protocol over HTTP (docs/internals/security.md, section
+/// 7). They are separate from the budgets that authenticated clients share.
 /// </summary>
 /// <remarks>
 /// The native protocol's handshake is limited to 1 KiB and 5 s (see <see cref="Network.WireLimits"/>).

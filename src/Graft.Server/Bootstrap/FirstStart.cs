@@ -28,8 +28,8 @@ internal sealed class FirstStart(IDisk disk)
     internal bool WasRefused => Read() == Refused;
 
     /// <summary>
-    /// Records that an existing cluster uses this node's address. No later start bootstraps a new cluster, whether or
-    /// not that cluster's members are reachable.
+    /// Records that an existing cluster uses this node's address. A later start doesn't bootstrap a new cluster,
+    /// whether or not that cluster's members are reachable, unless forced with <c>--force-new</c>.
     /// </summary>
     internal void Refuse() => Write(Refused);
 

@@ -67,7 +67,7 @@ internal sealed class JoinCheck(
     }
 
     // Returns null if the node doesn't respond, has no cluster yet or rejects the credential. The handshake carries no
-    // cluster id or address, so a waiting node doesn't mistake the probe for an invitation.
+    // cluster id or address, so a waiting node doesn't mistake the probe for an invitation to join (see SeedNotifier).
     private async Task<ClusterId?> ProbeAsync(NodeAddress address, TimeProvider time, CancellationToken stopping)
     {
         try

@@ -10,7 +10,10 @@ internal sealed record PeerProbeResult(NodeAddress Address)
     /// <summary>The peer's reply if it has no data either, otherwise null.</summary>
     internal WaitingReply? Waiting { get; init; }
 
-    /// <summary>Whether the peer belongs to a cluster that currently accepts new members.</summary>
+    /// <summary>
+    /// Whether to try joining through the peer: its cluster has a leader, or the peer is a member that rejects this
+    /// node permanently, in which case the join fails with that error.
+    /// </summary>
     internal bool IsJoinable { get; init; }
 
     /// <summary>The peer's cluster, or zero if unknown.</summary>

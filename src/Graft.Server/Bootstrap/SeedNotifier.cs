@@ -73,7 +73,8 @@ internal sealed class SeedNotifier(
         }
         catch (HelloRefusedException refused)
         {
-            // A permanent rejection means that the node has data and belongs to another cluster.
+            // A permanent rejection means that the node belongs to another cluster or doesn't accept this node's
+            // credential or version, so stop contacting it.
             if (!refused.Refusal.IsPassing)
             {
                 _left.Remove(address);

@@ -4,7 +4,10 @@ using Graft.Network;
 namespace Graft.Server;
 
 /// <summary>Computes the cluster's current alarms, most urgent first. Thread-safe.</summary>
-/// <remarks>The thresholds match those of <c>graft doctor</c> and deploy/alerts.yaml.</remarks>
+/// <remarks>
+/// The thresholds follow those of <c>graft doctor</c>. deploy/alerts.yaml has the same ones for replication lag and
+/// certificate expiry, but not for fsync latency and leader changes.
+/// </remarks>
 internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
 {
     private const long DiskFreeMin = 1L << 30;

@@ -12,7 +12,7 @@ internal sealed class LeaderView(ClusterView cluster)
     // Kept short because the status page must load quickly even when the leader is gone.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMilliseconds(30);
 
-    // The minimum interval between queries.
+    // A view younger than this is returned without a new query.
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(900);
 
     // A view older than this is discarded as stale.

@@ -14,7 +14,7 @@ internal sealed class Timeline
 
     private const string Name = "timeline.jsonl";
 
-    // The file is rewritten at twice this many events, which keeps the size under a megabyte.
+    // The file is rewritten at twice this many events, which limits its size to roughly a megabyte.
     private const int KeptMax = 4000;
 
     private readonly Lock _gate = new();

@@ -80,8 +80,8 @@ internal sealed partial class TimelineLogger(ILogger? logger, Timeline timeline)
         return null;
     }
 
-    // For display only. Removes the group ID with its preposition, since the server has only one group, and expands
-    // "t7" to "term 7".
+    // For display only. Removes the group ID with its preposition, since the timeline covers only the default group,
+    // and expands "t7" to "term 7".
     internal static string Plain(string line) => OfTerm().Replace(OfGroup().Replace(line, ""), "term ${number}");
 
     [GeneratedRegex(@"(,| of| for| in| to)? g1\b", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]

@@ -19,7 +19,10 @@ internal sealed class ClientConnection(string addressKey, ConnectionContext conn
 
     internal string AddressKey => addressKey;
 
-    /// <summary>Whether any request on this connection has authenticated, or needed no authentication.</summary>
+    /// <summary>
+    /// Whether any request on this connection has authenticated, or was admitted because authentication is off. Health
+    /// probes don't count.
+    /// </summary>
     internal bool HasAuthenticated { get; private set; }
 
     /// <summary>Counts the admissions and completions of this connection's requests.</summary>

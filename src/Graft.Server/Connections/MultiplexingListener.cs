@@ -31,9 +31,9 @@ internal sealed class MultiplexingListener(
 {
     private const int Backlog = 512;
 
-    // A polled connection serves each request on the thread that read the request, which saves about six thread
-    // wake-ups. With many connections the web server's threads are awake anyway, and the web server's own transport is
-    // cheaper.
+    // The limit on PolledConnection instances. Such a connection serves each request on the thread that read the
+    // request, which saves about six thread wake-ups. With many connections the web server's threads are awake anyway,
+    // and the web server's own transport is cheaper.
     private const int PolledMax = 8;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);

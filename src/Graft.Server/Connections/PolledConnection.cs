@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Connections;
 namespace Graft.Server;
 
 /// <summary>
-/// A web server connection that uses the same thread to wait for a request and to serve the request. The web server's
-/// own connections use one thread to wait and another to serve.
+/// A web server connection that, while load is low, uses the same thread to wait for a request and to serve the
+/// request. The web server's own connections use one thread to wait and another to serve.
 /// </summary>
 internal sealed class PolledConnection : DefaultConnectionContext
 {

@@ -104,7 +104,7 @@ internal sealed class SchemaTree
         new(Columns("m.type = 'table' AND ifnull(m.rootpage, 0) = 0")),
     ];
 
-    /// <summary>A hash that changes whenever the schema does.</summary>
+    /// <summary>A hash that changes whenever the part of the schema that the caller may see changes.</summary>
     internal string Version { get; }
 
     internal IEnumerable<SchemaTable> Tables => _tables.Values;

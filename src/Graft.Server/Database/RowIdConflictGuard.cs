@@ -25,7 +25,9 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
         && request.StepBudget <= SqlRequest.DefaultStepBudget
         && database.Machine.MayTakeOpenIds(request);
 
-    /// <summary>Runs a write as a transaction. If the transaction has no effect, sends the write unchanged.</summary>
+    /// <summary>
+    /// Runs a write as a transaction. If the transaction fails without taking effect, sends the write unchanged.
+    /// </summary>
     /// <param name="request">The statements.</param>
     /// <param name="timeout">The timeout of the whole call, or zero for the default.</param>
     /// <param name="send">Sends the write unchanged, with the remaining timeout.</param>

@@ -8,7 +8,9 @@ namespace Graft.Server;
 internal static class DrainResponses
 {
     /// <summary>Adds <c>Connection: close</c> to an HTTP/1.1 response, unless the request opens a WebSocket.</summary>
-    /// <returns>Whether the request is a readiness probe, which must be rejected while draining.</returns>
+    /// <returns>
+    /// Whether the request is a readiness probe without <c>noleader</c>, which must be rejected while draining.
+    /// </returns>
     internal static bool IsRefused(HttpContext context)
     {
         if (HttpProtocol.IsHttp11(context.Request.Protocol) && !context.WebSockets.IsWebSocketRequest)

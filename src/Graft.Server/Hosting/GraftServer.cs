@@ -103,7 +103,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     /// <summary>
     /// Starts a server. Completes once the node is running and, if configured to join a cluster, has joined. Until
-    /// then, HTTP requests receive a 503 response.
+    /// then, HTTP requests receive a 503 response, except for liveness probes, <c>/status</c> and the console's files.
     /// </summary>
     /// <param name="options">The server's configuration.</param>
     /// <param name="cancellation">Cancels startup.</param>

@@ -79,7 +79,7 @@ internal static class RouteTable
         ];
     }
 
-    // The endpoints that openapi.json describes.
+    // Graft's native endpoints, except for those in ConsoleApi. They are described in openapi.json.
     private static Route[] GraftRoutes(ApiServices services, TransactionApi transactions, FileApi files)
     {
         (ClusterView cluster, ISqlDatabase database) = (services.Cluster, services.Database);

@@ -34,7 +34,9 @@ internal sealed record HranaRequest(HranaKind Kind)
     /// <summary>The maximum number of cursor entries to fetch.</summary>
     internal long EntriesMax { get; init; }
 
-    /// <summary>The SQL text of <c>sequence</c>, <c>describe</c> and <c>store_sql</c>.</summary>
+    /// <summary>
+    /// The SQL text or its ID, for <c>sequence</c>, <c>describe</c>, <c>store_sql</c> and <c>close_sql</c>.
+    /// </summary>
     internal HranaText Text { get; init; }
 
     /// <summary>The statement of <c>execute</c>.</summary>

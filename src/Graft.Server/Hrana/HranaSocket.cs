@@ -97,7 +97,8 @@ internal sealed class HranaSocket(
         _sending.Dispose();
     }
 
-    // Completes the requests in progress. The client sends the remaining requests to another node.
+    // Completes the requests in progress and closes the socket. The client must send any remaining requests to another
+    // node.
     private async Task StopAsync()
     {
         await DrainAsync();

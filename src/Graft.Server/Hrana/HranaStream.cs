@@ -14,7 +14,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     /// <summary>Whether no transaction is open.</summary>
     internal bool IsAutocommit => _connection?.IsAutocommit ?? true;
 
-    /// <summary>The stream's state from earlier requests, which ran on another connection.</summary>
+    /// <summary>The last rowid and change count left by earlier requests, which ran on another connection.</summary>
     internal ConnectionNumbers Before { private get; init; }
 
     /// <summary>
@@ -72,7 +72,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     {
         try
         {
-            // Requests that return no rows, such as COMMIT, still run.
+            // Even if the response is full, a statement still runs if the client sent it with want_rows set to false.
             if (writer.IsFull && (request.Kind == HranaKind.Describe || request.Statement is { WantsRows: true }))
             {
                 throw new HranaException("RESPONSE_TOO_LARGE", HranaWriter.Full);

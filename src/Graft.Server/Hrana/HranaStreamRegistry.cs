@@ -7,8 +7,9 @@ namespace Graft.Server;
 
 /// <summary>Holds HTTP streams between requests, keyed by baton.</summary>
 /// <remarks>
-/// A baton contains 24 random bytes and the issuing node's ID, so that other nodes can forward requests. Each baton is
-/// used once. Streams without state aren't kept: see <see cref="ConnectionNumbers.ToBaton"/>.
+/// A baton issued here contains 24 random bytes and the issuing node's ID, so that other nodes can forward requests.
+/// Each such baton is used once. A stream whose only state is its last rowid and change count usually isn't kept: see
+/// <see cref="ConnectionNumbers.ToBaton"/>.
 /// </remarks>
 /// <param name="node">This node.</param>
 /// <param name="time">The clock.</param>
@@ -22,7 +23,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
 
     private const int RandomBytes = 24;
 
-    // A suffix after the baton's random bytes.
+    // The suffix of a baton whose stream can be replaced by a new one. It follows the random bytes.
     private const string Replaceable = ".numbers";
 
     private readonly Lock _gate = new();

@@ -22,7 +22,8 @@ internal sealed class SocketStreams(HranaResources resources, HranaTexts texts, 
     /// response.
     /// </returns>
     /// <exception cref="HranaException">
-    /// The request refers to a stream, cursor or stored text that doesn't exist, or creates one whose id is in use.
+    /// The request refers to a stream, cursor or stored text that doesn't exist, creates one whose id is in use, or
+    /// exceeds a limit.
     /// </exception>
     internal (SocketStream? Stream, Func<HranaWriter, ValueTask> Answer) Take(
         HranaRequest request,

@@ -11,7 +11,7 @@ internal static class StatementBinder
     /// <param name="statement">The Hrana statement, with its SQL text resolved.</param>
     /// <param name="scan">The result of scanning the SQL text.</param>
     /// <exception cref="HranaException">
-    /// The text isn't exactly one statement, or there are too few or too many arguments.
+    /// The text isn't exactly one statement, or the arguments don't match the statement's parameters.
     /// </exception>
     internal static SqlStatement Bind(HranaStatement statement, out StatementScan scan)
     {

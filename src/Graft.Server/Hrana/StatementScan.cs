@@ -22,7 +22,10 @@ internal sealed class StatementScan
     /// <summary>The number of statements. 2 means two or more.</summary>
     internal int Count { get; private set; }
 
-    /// <summary>The first words of the first statement, in upper case.</summary>
+    /// <summary>
+    /// The first tokens of the first statement: short words and numbers in upper case, and an empty string for any
+    /// other token.
+    /// </summary>
     internal IReadOnlyList<string> Words => _words;
 
     /// <summary>The highest parameter number.</summary>

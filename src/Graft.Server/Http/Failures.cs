@@ -8,7 +8,7 @@ namespace Graft.Server;
 /// <summary>Maps a failure to an HTTP status, a message, and whether the request may have taken effect.</summary>
 /// <remarks>
 /// <c>X-Graft-Outcome</c> is <c>rejected</c> (the request has no effect, now or later) or <c>unknown</c> (look up the
-/// outcome with the value of <c>X-Graft-Write</c>).
+/// outcome with the value of <c>X-Graft-Write</c>, if that header is present).
 /// </remarks>
 internal static class Failures
 {
@@ -48,7 +48,7 @@ internal static class Failures
             _ => failure.Message,
         };
 
-    /// <summary>Closes the connection after a rejected data request.</summary>
+    /// <summary>Closes an HTTP/1.1 connection after the error response to a request under <c>/db</c>.</summary>
     /// <remarks>
     /// pyrqlite doesn't read the body of an error response. If the connection stayed open, pyrqlite would consider the
     /// response to its next write broken, and send that write again.
@@ -100,7 +100,8 @@ internal static class Failures
         EndConnection(context);
         context.Response.StatusCode = StatusOf(failure);
 
-        // Other errors may quote the request, or list IDs for the client to choose from.
+        // Replace node IDs with names only in a GraftException. Other errors may quote the request, or list IDs for the
+        // client to choose from.
         return HttpText.WriteAsync(context, failure is GraftException ? names.In(Text(failure)) : Text(failure));
     }
 

@@ -64,7 +64,7 @@ internal sealed class RequestContext(
     /// <summary>The elapsed time, if the client requested timings.</summary>
     internal TimeSpan? Elapsed => parameters.Has("timings") ? TimeProvider.System.GetElapsedTime(_began) : null;
 
-    /// <summary>The bytes of the request memory budget used by the body read so far.</summary>
+    /// <summary>The bytes of the request memory budget used so far by the body and its parsed values.</summary>
     internal long BodyBytes => _bodyBytes;
 
     internal bool WantsLines =>
@@ -365,7 +365,7 @@ internal sealed class RequestContext(
         }
         else if (_responseBytes == 0 && needed > 0)
         {
-            // The response was expected to be small, and isn't much larger.
+            // No memory was reserved, because the response was expected to be small. Reserve its actual size now.
             await WaitForMemoryAsync(Math.Min(needed, responses.PerOwnerMax));
         }
 

@@ -2,9 +2,11 @@ namespace Graft.Server;
 
 /// <summary>
 /// A memory budget that all clients share, for request bodies or large responses. Memory is reserved before it is used.
+/// Some instances count streams, sockets or logins instead of bytes.
 /// </summary>
 /// <remarks>
-/// One user gets at most three quarters, so that a client that sends or reads slowly can't lock the others out.
+/// One user gets at most three quarters, or <c>ofOneLeast</c> if that is more, so that a client that sends or reads
+/// slowly can't lock the others out.
 /// </remarks>
 /// <param name="max">The budget, in bytes.</param>
 /// <param name="ofOneLeast">The minimum for the per-user limit, because a single request may need this much.</param>

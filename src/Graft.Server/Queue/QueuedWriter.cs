@@ -56,7 +56,7 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
             }
             catch (RejectedException transient) when (WriteAttempt.IsPassing(transient.Reason))
             {
-                // The write had no effect. Retry once there is a leader.
+                // This attempt had no effect, for example because there is no leader. Retry after a pause.
             }
             catch (UnknownOutcomeException unknown) when (!unknown.IsAnswerLost && !unknown.IsForgotten)
             {

@@ -8,9 +8,9 @@ namespace Graft.Server;
 /// <summary>A queue for asynchronous writes, which are accepted immediately and written in batches.</summary>
 /// <remarks>
 /// (1) Until written, queued writes exist only in this node's memory. A client that can't afford to lose a write must
-/// either bypass the queue or wait for the result. (2) Writes are applied in the order they were accepted. Writes
-/// without their own transaction share a log entry. (3) Failures are returned to a waiting client, and the last
-/// <see cref="FailuresMax"/> are kept for inspection.
+/// either bypass the queue or wait for the result. (2) Writes are applied in the order they were accepted. Consecutive
+/// writes of one sender may share a log entry, unless they need their own transaction. (3) Failures are returned to a
+/// waiting client, and the last <see cref="FailuresMax"/> are kept for inspection.
 /// </remarks>
 internal sealed partial class WriteQueue : IAsyncDisposable
 {
@@ -38,7 +38,10 @@ internal sealed partial class WriteQueue : IAsyncDisposable
 
     /// <param name="writer">Writes the requests.</param>
     /// <param name="capacity">Limits the queue's capacity.</param>
-    /// <param name="drainTimeout">How long shutdown waits for queued writes. Any that remain aren't written.</param>
+    /// <param name="drainTimeout">
+    /// How long shutdown waits for queued writes. Any that remain are abandoned, although one that was already sent may
+    /// still take effect.
+    /// </param>
     internal WriteQueue(QueuedWriter writer, QueueCapacity capacity, TimeSpan drainTimeout)
     {
         (_writer, _capacity, _drainTimeout) = (writer, capacity, drainTimeout);

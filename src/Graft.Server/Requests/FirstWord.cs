@@ -35,7 +35,7 @@ internal static class FirstWord
         return sql[..length];
     }
 
-    /// <summary>Returns the text without leading whitespace and comments.</summary>
+    /// <summary>Returns the text without leading whitespace, comments, semicolons and opening parentheses.</summary>
     internal static ReadOnlySpan<char> From(ReadOnlySpan<char> sql)
     {
         while (true)

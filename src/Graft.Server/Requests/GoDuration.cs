@@ -8,7 +8,8 @@ internal static class GoDuration
 {
     private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789.");
 
-    // Far larger than a valid duration in any unit, yet small enough that multiplying by a unit can't overflow.
+    // Small enough that multiplying by a unit can't overflow. Only in nanoseconds could a larger number be a valid
+    // duration (of over three years).
     private const decimal NumberMax = 1e17m;
 
     private static readonly (string Name, decimal Ticks)[] Units =

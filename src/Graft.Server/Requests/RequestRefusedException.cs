@@ -1,6 +1,9 @@
 namespace Graft.Server;
 
-/// <summary>Thrown to reject an invalid request. The request had no effect.</summary>
+/// <summary>
+/// Thrown to fail a request with an HTTP status, for example because the request is invalid or the server is busy. The
+/// request had no effect, unless the message or the <c>X-Graft-Outcome</c> header says otherwise.
+/// </summary>
 /// <param name="status">The HTTP status of the response.</param>
 /// <param name="message">The error message, in rqlite's wording if rqlite has an equivalent error.</param>
 internal sealed class RequestRefusedException(int status, string message) : Exception(message)

@@ -58,10 +58,11 @@ internal static class SqlEncoding
     /// <param name="newFile">Returns a path for the converted file.</param>
     /// <param name="cancellation">Cancels the conversion.</param>
     /// <returns>
-    /// A temporary file that is deleted when the stream closes, or null if the text is UTF-8 or the encoding is
-    /// unknown.
+    /// A temporary file that is deleted when the stream closes, or null if the text is already UTF-8.
     /// </returns>
-    /// <exception cref="RequestRefusedException">The text isn't valid in its declared encoding.</exception>
+    /// <exception cref="RequestRefusedException">
+    /// The encoding can't be determined, or the text isn't valid in that encoding.
+    /// </exception>
     internal static async Task<FileStream?> ConvertAsync(
         Stream text,
         string? contentType,

@@ -5,8 +5,8 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// Validates that SQLite will read a SQL text exactly as sent: the text must be UTF-8 and contain no zero byte, at
-/// which SQLite stops reading. Accepts the text in chunks.
+/// Validates that SQLite will read a SQL text exactly as sent: the text must be UTF-8, and only whitespace and more
+/// zero bytes may follow a zero byte, at which SQLite stops reading. Accepts the text in chunks.
 /// </summary>
 internal sealed class SqlTextCheck
 {

@@ -1,6 +1,6 @@
 namespace Graft.Server;
 
-/// <summary>Computes an upper bound on the number of separately allocated values in a JSON body.</summary>
+/// <summary>Estimates the number of separately allocated values in a JSON body, without parsing it.</summary>
 internal static class ValueCount
 {
     // Values are at depth two: in a statement's array, inside the array of statements. Deeper elements are the bytes of

@@ -17,8 +17,8 @@ internal sealed record AnswerForm
     internal bool IsQualified { get; init; }
 
     /// <summary>
-    /// Whether each statement gets a result. Otherwise each SQL text in the request gets one result, from the last
-    /// statement in that text.
+    /// Whether each statement gets a result. Otherwise each SQL text in the request gets one result: the text's first
+    /// error, or else the result of its last statement.
     /// </summary>
     internal bool IsOfEachStatement { get; init; }
 

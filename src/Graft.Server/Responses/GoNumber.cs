@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Graft.Server;
 
 /// <summary>
-/// Formats doubles like Go's JSON encoder: the shortest digits that round-trip, with an exponent below 1e-6 and from
-/// 1e21 up.
+/// Formats doubles like Go's JSON encoder: the shortest digits that round-trip. Exponent notation is used for
+/// magnitudes below 1e-6 and from 1e21 up.
 /// </summary>
 internal static class GoNumber
 {

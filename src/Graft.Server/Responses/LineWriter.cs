@@ -32,8 +32,8 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
         WriteAsync(new[] { answer }.ToAsyncEnumerable(), level, index, cancellation);
 
     /// <summary>
-    /// Streams a result that arrives in chunks. Nothing is retained, and the next chunk is read only once the client
-    /// has accepted the current one.
+    /// Streams a result that arrives in chunks. Chunks aren't retained, and the output is flushed about every 64 KiB,
+    /// so a slow client delays the reading of further chunks.
     /// </summary>
     /// <param name="chunks">The chunks of one result. See <see cref="SqliteStateMachine.StreamAsync"/>.</param>
     /// <param name="level">The consistency level of a read, or null for a write.</param>

@@ -21,7 +21,7 @@ internal static class RenderedTime
         "yyyy-MM-dd",
     ];
 
-    /// <summary>Renders Unix seconds or milliseconds. Returns null beyond the year 9999.</summary>
+    /// <summary>Renders Unix seconds or milliseconds. Returns null outside the years 1 to 9999.</summary>
     internal static string? Of(long value)
     {
         bool isMilliseconds = value is > SecondsMax or < -SecondsMax;

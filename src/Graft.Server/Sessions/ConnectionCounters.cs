@@ -132,7 +132,9 @@ internal sealed partial class ConnectionCounters(ISqlDatabase database)
     /// <summary>Updates the counters from a statement's result.</summary>
     /// <param name="result">The statement's result.</param>
     /// <param name="sql">The statement's original SQL text, before any substitution.</param>
-    /// <returns>The result as SQLite would report it, with the connection's last rowid.</returns>
+    /// <returns>
+    /// The result as SQLite would report it. A <see cref="SqlChange"/> gets the connection's last rowid.
+    /// </returns>
     internal SqlResult Record(SqlResult result, string sql)
     {
         (long changes, long lastRowId) = result switch

@@ -4,8 +4,8 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// Tracks the pragmas that an application sets once per connection. In Graft a pragma applies to one request, so they
-/// are prepended to each of the connection's requests.
+/// Tracks the pragmas that an application sets once per connection. In Graft a pragma applies to one request or
+/// transaction, so they are prepended to the connection's writes and transactions.
 /// </summary>
 internal sealed partial class ConnectionPragmas
 {

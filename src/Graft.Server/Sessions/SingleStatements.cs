@@ -91,7 +91,7 @@ internal sealed class SingleStatements(
     private static bool HasReadOnlyError(SqlAnswer answer) =>
         answer.Results.OfType<SqlFailure>().Any(static failure => (failure.Code & 0xFF) == ReadOnly);
 
-    // Limit only the result's size, not its rows, because this protocol gives clients no way to raise a row limit.
+    // Limit only the result's size, not its rows, because Hrana gives clients no way to raise a row limit.
     private SqlQuery QueryOf(IReadOnlyList<SqlStatement> statements) =>
         new(counters.ForReading(statements))
         {

@@ -161,7 +161,8 @@ public sealed class ServerOptions
     /// <summary>
     /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. Further
     /// requests are rejected as busy. Large responses have a separate budget of the same size. One user, or one address
-    /// without authentication, may use three quarters.
+    /// without authentication, may use three quarters of each budget, and always enough for one body of the maximum
+    /// size.
     /// </summary>
     public long RequestsBytesMax { get; set; } = 256 << 20;
 
@@ -184,8 +185,9 @@ public sealed class ServerOptions
     }
 
     /// <summary>
-    /// The maximum number of HTTP client connections. Must be positive. At the limit, a new connection evicts an idle
-    /// one. One address may use three quarters of the limit. Connections from nodes don't count.
+    /// The maximum number of HTTP client connections. Must be positive. A low limit on open files reduces it. At the
+    /// limit, a new connection evicts one that has never authenticated, or else an idle one. One address may use three
+    /// quarters of the limit. Connections from nodes don't count.
     /// </summary>
     public int HttpConnectionsMax { get; set; } = 4096;
 
@@ -216,7 +218,10 @@ public sealed class ServerOptions
     /// </summary>
     public Uri? OtlpCollector { get; set; }
 
-    /// <summary>How often metrics are sent to the collector. Must be between one second and one hour.</summary>
+    /// <summary>
+    /// How often metrics are sent to the collector, unless <c>OTEL_METRIC_EXPORT_INTERVAL</c> is set. Must be between
+    /// one second and one hour.
+    /// </summary>
     public TimeSpan OtlpInterval { get; set; } = TimeSpan.FromSeconds(60);
 
     /// <summary>
@@ -269,8 +274,8 @@ public sealed class ServerOptions
     public Action<NodeOptions>? ConfigureNode { get; set; }
 
     /// <summary>
-    /// The storage for the node's log and snapshots, instead of <see cref="DataDirectory"/>. Intended for a server
-    /// whose data needn't be persistent.
+    /// The storage for the node's log and snapshots, instead of <see cref="DataDirectory"/>, which is still required
+    /// for the database. Intended for a server whose data needn't be persistent.
     /// </summary>
     public IDisk? Disk { get; set; }
 

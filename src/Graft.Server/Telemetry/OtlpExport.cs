@@ -8,12 +8,14 @@ using OpenTelemetry.Trace;
 namespace Graft.Server;
 
 /// <summary>
-/// Exports metrics and traces to a collector by OTLP over HTTP. They are listed in docs/reference/metrics.md.
+/// Exports metrics and traces to a collector by OTLP, over HTTP by default. They are listed in
+/// docs/reference/metrics.md.
 /// </summary>
 /// <remarks>
 /// Telemetry is per process: with several nodes in one process, each exporter sends the data of all nodes,
-/// distinguished by the <c>graft.node</c> tag. As in any other application, OpenTelemetry's environment variables take
-/// precedence over the settings here (see "Environment Variable Specification" in the OpenTelemetry specification).
+/// distinguished by the <c>graft.node</c> tag. OpenTelemetry's environment variables for the protocol, the interval,
+/// the resource and each signal's endpoint take precedence over the settings here (see "Environment Variable
+/// Specification" in the OpenTelemetry specification).
 /// </remarks>
 internal sealed class OtlpExport
 {

@@ -4,7 +4,7 @@ namespace Graft.Simulation.Nodes;
 /// A process's clocks: a monotonic clock with an arbitrary origin, and a wall clock that can be wrong and can jump.
 /// </summary>
 /// <param name="loop">The world's event loop.</param>
-/// <param name="process">The process in whose turns the timers fire.</param>
+/// <param name="process">The process that runs the timers' callbacks.</param>
 /// <param name="origin">The monotonic clock's reading at the start of the simulation, in ticks.</param>
 /// <param name="drift">
 /// How much faster than simulated time the monotonic clock runs, in parts per million. Negative if slower.

@@ -25,7 +25,8 @@ internal class SimulatedProcess : SimulatedThreads
     internal ProcessState State { get; private set; }
 
     /// <summary>
-    /// The number of turns per thousand that are delayed, to simulate a descheduled thread or a slow disk.
+    /// The number of turns (event loop callbacks) per thousand that are delayed, to simulate a descheduled thread or a
+    /// slow disk.
     /// </summary>
     internal int LateTurns { get; set; }
 

@@ -13,8 +13,8 @@ namespace Graft.Simulation.Nodes;
 /// </remarks>
 internal sealed class WorldLoop
 {
-    // The limit on turns per simulated second, which detects livelocks. A hundred times more than the busiest seeds
-    // need.
+    // The limit on turns (callbacks) per simulated second, which detects livelocks. A hundred times more than the
+    // busiest seeds need.
     private const int TurnsMax = 1_000_000;
     private const int TurnsNamed = 1000;
 
@@ -51,10 +51,10 @@ internal sealed class WorldLoop
     /// <summary>The furthest that any process's wall clock has been ahead.</summary>
     internal TimeSpan WallErrorMax { get; set; }
 
-    /// <summary>The number of turns that have run.</summary>
+    /// <summary>The number of turns (callbacks) that have run.</summary>
     internal long Turns { get; private set; }
 
-    /// <summary>A digest that differs between any two runs with different schedules.</summary>
+    /// <summary>A hash of the schedule so far, for checking that two runs were identical.</summary>
     internal ulong Digest { get; private set; } = 14695981039346656037;
 
     /// <summary>The failure that ends the run, or null if there is none.</summary>
@@ -63,7 +63,9 @@ internal sealed class WorldLoop
     /// <summary>The code location of the failure.</summary>
     internal string? Where { get; private set; }
 
-    /// <summary>Called after each turn of a process that is still alive.</summary>
+    /// <summary>
+    /// Called after each turn (callback) with the process that ran it, even if the process died meanwhile.
+    /// </summary>
     internal Action<SimulatedProcess>? TurnEnded { get; set; }
 
     /// <summary>

@@ -1,6 +1,6 @@
 namespace Graft.Simulation.Nodes;
 
-/// <summary>A timer that fires in a turn of its process.</summary>
+/// <summary>A timer in simulated time, whose callback the event loop runs in the owning process.</summary>
 /// <param name="loop">The world's event loop.</param>
 /// <param name="process">The owning process.</param>
 /// <param name="callback">The callback.</param>

@@ -7,7 +7,8 @@ namespace Graft.Simulation.Nodes;
 /// <summary>Checks the commands that nodes applied against the results that callers received.</summary>
 /// <remarks>
 /// The state is an append-only list, so a length describes both a state and the prefix that callers have observed.
-/// Every read and write must be ordered after everything that any caller had observed when the call began.
+/// Every write, linearizable read and lease read must be ordered after everything that such calls had observed when the
+/// call began. Other reads have a weaker lower bound.
 /// </remarks>
 internal sealed class CommandHistory(WorldLoop loop)
 {
@@ -35,7 +36,7 @@ internal sealed class CommandHistory(WorldLoop loop)
 
     internal long Reads { get; private set; }
 
-    /// <summary>Returns the list length that was known at the given time.</summary>
+    /// <summary>Returns the list length that callers had observed by the given simulated time, in ticks.</summary>
     internal int FloorAt(long at)
     {
         int found = _known.BinarySearch((Math.Max(0, at), int.MaxValue));
@@ -122,7 +123,7 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// The state machine's response, which contains the list length after the write, or null if the caller received
     /// none.
     /// </param>
-    /// <param name="floor">The known length when the call began.</param>
+    /// <param name="floor">The list length that callers had observed when the call began.</param>
     internal void Acknowledge(string command, LogIndex index, ReadOnlyMemory<byte>? response, int floor)
     {
         Require(

@@ -7,8 +7,8 @@ namespace Graft.Simulation.Nodes;
 /// <summary>A state machine under test, with the responses that all of its replicas gave in one run.</summary>
 /// <remarks>
 /// Each replica runs alongside the simulation's own list machine, so the list's checks also apply, and each response
-/// has a position. Every response is compared with the first response recorded at the same position.
-/// <see cref="ValidateAsync"/> checks whether that first response was correct.
+/// has a position. Every response to a command is compared with the first response recorded at the same position.
+/// <see cref="ValidateAsync"/> checks whether that first response and the responses to queries were correct.
 /// </remarks>
 internal sealed class Subject(
     Func<SimulatedMachineContext, IStateMachine> machine,
@@ -76,8 +76,8 @@ internal sealed class Subject(
     internal Func<MultiStepClient, Task>? Converse { get; init; }
 
     /// <summary>
-    /// Validates the results that those clients received, given all commands with their responses in order, and a
-    /// lookup of a command's position by name. Returns a description of the problem, or null.
+    /// Validates the results that the <see cref="Converse"/> clients received, given all commands with their responses
+    /// in order, and a lookup of a command's position by name. Returns a description of the problem, or null.
     /// </summary>
     internal Func<
         IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)>,
@@ -88,7 +88,10 @@ internal sealed class Subject(
     /// <summary>The nodes whose state is corrupt and has not been replaced yet.</summary>
     internal HashSet<string> CorruptNodes { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The number of commands between state comparisons, or zero for none.</summary>
+    /// <summary>
+    /// The number of commands between periodic state comparisons, or zero for none. On-disk states are also compared at
+    /// every checkpoint, start and restore.
+    /// </summary>
     internal int CompareEvery { get; init; }
 
     /// <summary>

@@ -154,7 +154,7 @@ internal sealed class SimulatedNetwork(WorldLoop loop, SeededRandom random, Simu
 
     internal void Remove(SimulatedCable cable) => _cables.Remove(cable);
 
-    /// <summary>Starts a network operation in a separate turn of the simulation loop.</summary>
+    /// <summary>Starts a network operation as a separate work item of the simulation loop.</summary>
     internal void Begin(Func<Task> begin) => loop.Root.Start(begin);
 
     private TimeSpan Draw(string from, string target)

@@ -33,7 +33,10 @@ public sealed class MachineSimulation
     private readonly Func<SeededRandom, ReadOnlyMemory<byte>> _command;
 
     /// <summary>Creates a simulation. Call <see cref="Run"/> to start it.</summary>
-    /// <param name="machine">Creates a new, empty state machine. Called each time that a node starts.</param>
+    /// <param name="machine">
+    /// Creates a new, empty state machine. Called each time that a node starts, and once per seed for the reference
+    /// model.
+    /// </param>
     /// <param name="command">
     /// Generates a command of at most <see cref="CommandBytesMax"/> bytes. All randomness must come from the supplied
     /// generator.

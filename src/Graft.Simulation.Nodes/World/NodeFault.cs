@@ -62,7 +62,10 @@ internal enum NodeFault
     /// </summary>
     HalfOpen,
 
-    /// <summary>A client is partitioned from all nodes for about one session lifetime.</summary>
+    /// <summary>
+    /// A client is partitioned from all nodes, or only can't receive from them, for up to two session lifetimes and at
+    /// most 10 seconds.
+    /// </summary>
     CutClient,
 
     /// <summary>A future disk call fails.</summary>
@@ -85,13 +88,13 @@ internal enum NodeFault
     /// </summary>
     Overtake,
 
-    /// <summary>Some nodes are down while all others are replaced.</summary>
+    /// <summary>Some nodes are down while two new nodes replace all existing members.</summary>
     Turnover,
 
     /// <summary>Several successive leaders are partitioned from the other nodes, but not from clients.</summary>
     Topple,
 
-    /// <summary>An additional group is created, once.</summary>
+    /// <summary>An additional group is created by a single call on one node.</summary>
     CreateGroup,
 
     /// <summary>An additional group is deleted while in use.</summary>

@@ -24,7 +24,7 @@ public enum NodeMark
     /// <summary>A state machine halted because of a failure of the disk that holds its state or snapshot.</summary>
     ApplyHaltedByDisk,
 
-    /// <summary>A node detected lost log entries at startup.</summary>
+    /// <summary>A node discarded its log at startup, because no valid snapshot covered the entries before it.</summary>
     EntriesLost,
 
     /// <summary>A disk was replaced because the node identity stored on it was lost or unusable.</summary>
@@ -36,7 +36,7 @@ public enum NodeMark
     /// <summary>A corrupt state was discarded.</summary>
     StateGivenUp,
 
-    /// <summary>Leadership was transferred.</summary>
+    /// <summary>A requested leadership transfer returned a result, whether successful or not.</summary>
     HandedOver,
 
     /// <summary>
@@ -44,7 +44,9 @@ public enum NodeMark
     /// </summary>
     RemovalLearned,
 
-    /// <summary>A removed node was notified by the node that performed the removal.</summary>
+    /// <summary>
+    /// A removed node was notified of its removal while running, or remembered the removal after a restart.
+    /// </summary>
     RemovalTold,
 
     /// <summary>A removed node knew none of the remaining members, and was restarted with their addresses.</summary>
@@ -65,7 +67,7 @@ public enum NodeMark
     /// <summary>A full disk had free space again.</summary>
     DiskHealed,
 
-    /// <summary>A leader whose wall clock was ahead transferred leadership.</summary>
+    /// <summary>A leader detected that its wall clock was ahead, which prompts it to transfer leadership.</summary>
     ClockIsAhead,
 
     /// <summary>A majority was intact for the maximum time allowed for an election, and had a leader.</summary>

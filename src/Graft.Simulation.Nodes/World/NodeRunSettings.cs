@@ -9,7 +9,7 @@ namespace Graft.Simulation.Nodes;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeRunSettings
 {
-    /// <summary>The length of the first phase, in simulated seconds.</summary>
+    /// <summary>The length of the first phase, which injects faults, in simulated seconds.</summary>
     public int Seconds { get; init; } = 20;
 
     /// <summary>

@@ -49,8 +49,8 @@ public sealed partial class NodeWorld
         return true;
     }
 
-    // The leader is paused and isolated, and a new leader is elected. The new leader is then lost permanently, and its
-    // followers lose their logs, including their record of the new term.
+    // The leader is paused and isolated, and a new leader is elected. The new leader is then lost permanently, and most
+    // of its followers lose their logs, including their record of the new term.
     private async Task LoseWhileLeaderSleepsAsync(SimulatedNode oldLeader)
     {
         Trace(oldLeader.Name, "is paused and isolated while leader");

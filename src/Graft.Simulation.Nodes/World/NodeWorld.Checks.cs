@@ -142,8 +142,8 @@ public sealed partial class NodeWorld
     }
 
     /// <summary>
-    /// Checks the disks after a graceful shutdown. Logs must be intact, and snapshots of the same entry must be
-    /// byte-identical on all nodes.
+    /// Checks the disks after a graceful shutdown, except those that were corrupted or had a failed call. Logs must be
+    /// intact, and snapshots of the same entry must be byte-identical on all nodes.
     /// </summary>
     private void CompareDisks()
     {
@@ -189,7 +189,7 @@ public sealed partial class NodeWorld
         }
     }
 
-    /// <summary>Runs a call on a node, in a turn of that node's process.</summary>
+    /// <summary>Runs a call on a node, as a work item of that node's process.</summary>
     private static async Task<T> InvokeOnAsync<T>(SimulatedNode node, Func<GraftNode, Task<T>> call)
     {
         var completion = new TaskCompletionSource<T>();

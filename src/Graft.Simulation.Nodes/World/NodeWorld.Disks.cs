@@ -200,7 +200,7 @@ public sealed partial class NodeWorld
     }
 
     // All snapshots must record the same configuration for a given index. A different configuration can only have come
-    // from the uncommitted part of a log (E13).
+    // from the uncommitted part of a log (known bug E13, see docs/internals/museum.md).
     private void CheckMembers(SimulatedNode node)
     {
         SimulatedDisk disk = node.Disk.Fork();

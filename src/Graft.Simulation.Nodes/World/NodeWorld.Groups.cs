@@ -5,8 +5,8 @@ namespace Graft.Simulation.Nodes;
 
 /// <summary>
 /// <content>
-/// Additional Raft groups. Every caller tries to create the second group. The other groups are created once, used, and
-/// possibly deleted.
+/// Additional Raft groups. Every write to the second group is preceded by an attempt to create that group. The other
+/// groups are created once, used, and possibly deleted.
 /// </content>
 /// </summary>
 public sealed partial class NodeWorld
@@ -235,7 +235,10 @@ public sealed partial class NodeWorld
                 + $"commands, members {found.Members}"
             : $"{node.Name} is down or doesn't have the group";
 
-    /// <summary>Whether the cluster has a group, according to any running node.</summary>
+    /// <summary>
+    /// Whether a group exists: its deletion wasn't requested, and its creation was confirmed or a running node knows
+    /// its members.
+    /// </summary>
     private bool Exists(OtherGroup group) =>
         !group.IsDeleting
         && (
@@ -245,8 +248,8 @@ public sealed partial class NodeWorld
             )
         );
 
-    // Includes nodes that joined after the group was created. Excludes witnesses, which have no state and learn of
-    // groups from other nodes.
+    // Whether all nodes have the group's state, or know of its deletion. Includes nodes that joined after the group was
+    // created. Excludes witnesses, which have no state and learn of groups from other nodes.
     private bool HasSettled(OtherGroup group) =>
         Members
             .Where(static node => node.Kind != MemberKind.Witness)

@@ -76,7 +76,7 @@ public sealed partial class NodeWorld
             {
                 if (_nodes.Find(node => node != last && Leads(node)) is { } leader)
                 {
-                    // Isolate half of the leaders before they have committed anything.
+                    // Isolate half of the leaders within 20 ms, so that they may not have committed anything yet.
                     await DelayAsync(
                         random.Next(
                             TimeSpan.Zero,

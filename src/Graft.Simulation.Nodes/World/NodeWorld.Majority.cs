@@ -22,8 +22,8 @@ public sealed partial class NodeWorld
     private long _checkedAt;
 
     /// <summary>
-    /// The time within which a majority must have a leader. Extended when messages, turns and flushes can be slow,
-    /// which can make campaigns fail repeatedly.
+    /// The time within which a majority must have a leader. Extended when messages, process scheduling and flushes can
+    /// be slow, which can make campaigns fail repeatedly.
     /// </summary>
     private TimeSpan LeaderTime => ElectionTimeouts * (_options.ElectionTimeout + SlownessMax);
 

@@ -72,8 +72,8 @@ internal sealed class NodeWorldOptions
             Disable(NodeFault.Rot);
         }
 
-        // A removed node is removed from the first group only and then shut down, so the other groups would lose their
-        // voters.
+        // Runs with additional groups remove no members. A removed node is removed from the first group only and then
+        // shut down, so the other groups would lose their voters.
         HasGroups = random.Chance(350);
         Gathers = random.Chance(500);
         ReceivedBytesMax = random.Chance(500) ? LowReceiveLimits[random.Next(0, 2)] : 256 << 20;
@@ -111,7 +111,10 @@ internal sealed class NodeWorldOptions
 
     internal ulong TrailingEntries { get; }
 
-    /// <summary>The number of a node's turns per thousand that are delayed, by up to <see cref="LateMax"/>.</summary>
+    /// <summary>
+    /// The number of a node's turns (scheduled work items) per thousand that are delayed, by up to
+    /// <see cref="LateMax"/>.
+    /// </summary>
     internal int LateTurns { get; }
 
     internal TimeSpan LateMax { get; }
@@ -151,7 +154,9 @@ internal sealed class NodeWorldOptions
     /// <summary>Whether a node's threads run the work that they trigger inline.</summary>
     internal bool Gathers { get; }
 
-    /// <summary>The limit on received entries, in bytes, above which a node drops incoming data.</summary>
+    /// <summary>
+    /// The limit on received but unprocessed entries, in bytes, above which a node drops further appends.
+    /// </summary>
     internal long ReceivedBytesMax { get; }
 
     /// <summary>
@@ -163,7 +168,9 @@ internal sealed class NodeWorldOptions
     /// <summary>The maximum duration of a flush or read while no disk is stalled.</summary>
     internal TimeSpan FlushTimeMax { get; }
 
-    /// <summary>The time after which a starting node stops trying to join.</summary>
+    /// <summary>
+    /// The time after which a starting node stops trying to join. Witnesses use a fixed timeout instead.
+    /// </summary>
     internal TimeSpan JoinTimeout { get; }
 
     internal SimulatedNetworkOptions Network { get; }

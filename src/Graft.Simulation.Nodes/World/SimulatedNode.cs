@@ -26,7 +26,10 @@ internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wa
     /// <summary>The number of failed disk calls at the last check.</summary>
     internal long FailuresSeen { get; set; }
 
-    /// <summary>Whether the disk has been corrupted.</summary>
+    /// <summary>
+    /// Whether the disk has been corrupted or has lost data. Cleared when the disk is replaced, or when the node has
+    /// recovered from a <see cref="NodeLoss"/>.
+    /// </summary>
     internal bool IsCorrupted { get; set; }
 
     /// <summary>Whether the disk has been full since a state machine last halted for that reason.</summary>
@@ -78,7 +81,9 @@ internal sealed class SimulatedNode(string name, SimulatedDisk disk, TimeSpan wa
     /// <summary>The role that the node joins in.</summary>
     internal MemberKind Kind { get; init; }
 
-    /// <summary>Whether the node was removed from the cluster and shut down.</summary>
+    /// <summary>
+    /// Whether the node was shut down permanently, because it was removed, was not allowed to join or was lost.
+    /// </summary>
     internal bool IsRetired { get; set; }
 
     /// <summary>The wall clock's offset, which persists across restarts.</summary>

@@ -13,7 +13,7 @@ public sealed record SimulationReport
     /// </summary>
     public bool IsLinearizable => Failure is null;
 
-    /// <summary>A one-sentence description of the violation, or null if there is none.</summary>
+    /// <summary>A description of the violation, or null if there is none.</summary>
     public string? Failure { get; private init; }
 
     /// <summary>The seed that failed, or null if none did.</summary>

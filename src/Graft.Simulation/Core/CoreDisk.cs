@@ -152,7 +152,9 @@ public sealed class CoreDisk
     /// <summary>Clears the recorded loss, after the core has recovered all corrupted entries.</summary>
     public void ForgetLoss() => Lost = null;
 
-    /// <summary>Stores a snapshot separately from the log. It is durable immediately.</summary>
+    /// <summary>
+    /// Stores a snapshot separately from the log, if it is newer than the stored one. It is durable immediately.
+    /// </summary>
     public void Save(SnapshotImage image)
     {
         ArgumentNullException.ThrowIfNull(image);

@@ -331,7 +331,10 @@ public sealed class CoreNode
     /// <summary>
     /// Snapshots the applied state and compacts the log, keeping <paramref name="trailing"/> entries.
     /// </summary>
-    /// <returns>False if nothing has been applied since the newest snapshot.</returns>
+    /// <returns>
+    /// False if nothing has been applied since the newest snapshot, the log no longer contains the last applied entry,
+    /// or a snapshot install is still being written.
+    /// </returns>
     public bool TakeSnapshot(ulong trailing, Instant now)
     {
         LogIndex applied = State.Applied;

@@ -3,7 +3,8 @@ using System.ComponentModel;
 namespace Graft.Simulation.Core;
 
 /// <summary>
-/// Settings for running a seed. They control the length of the run, and the seed determines everything else.
+/// Settings for running a seed. They control the length of the run and whether it may include the data loss phases. The
+/// seed determines everything else.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RunSettings
@@ -12,7 +13,8 @@ public sealed class RunSettings
     public bool HasLosses { get; init; } = true;
 
     /// <summary>
-    /// The length of the first phase, in simulated seconds. The phase lasts at least sixty election timeouts.
+    /// The length of the first phase, which injects faults, in simulated seconds. The phase lasts at least sixty
+    /// election timeouts.
     /// </summary>
     public int Seconds { get; init; } = 30;
 

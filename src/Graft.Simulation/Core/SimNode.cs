@@ -82,7 +82,7 @@ internal sealed class SimTimer
     /// <summary>The deadline that the tick is for, on the node's clock.</summary>
     internal Instant For { get; set; }
 
-    /// <summary>Whether a Turn is scheduled for later.</summary>
+    /// <summary>Whether a deferred <see cref="CoreNode.Turn"/> is scheduled.</summary>
     internal bool IsTurnDue { get; set; }
 }
 
@@ -100,14 +100,16 @@ internal sealed class SimDiskTimes
 /// <summary>The state of a leadership transfer from or to a machine.</summary>
 internal sealed class SimTransfer
 {
-    /// <summary>The deadline for the transfer, on the node's clock, or Never if there is none.</summary>
+    /// <summary>
+    /// The deadline for the transfer, on the node's clock. Meaningful only while <see cref="IsOpen"/> is true.
+    /// </summary>
     internal Instant EndsBy { get; set; } = Instant.Never;
 
     internal bool IsOpen { get; set; }
 
     /// <summary>
-    /// Whether the transfer began since the last Turn. If so, a result reported by this Turn belongs to an earlier
-    /// transfer.
+    /// Whether the transfer began since the last <see cref="CoreNode.Turn"/>. If so, a result reported by the next turn
+    /// belongs to an earlier transfer.
     /// </summary>
     internal bool IsNew { get; set; }
 
@@ -140,7 +142,8 @@ internal sealed class SimFetch
 internal sealed class SimQuiescence
 {
     /// <summary>
-    /// The term and leader under which the core is quiesced, as of the last Turn, or null if it is active.
+    /// The term and leader under which the core is quiesced, as of the last <see cref="CoreNode.Turn"/>, or null if it
+    /// is active.
     /// </summary>
     internal (Term Term, NodeId? Leader)? Under { get; set; }
 

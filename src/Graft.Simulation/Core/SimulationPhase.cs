@@ -17,7 +17,7 @@ internal sealed class SimulationPhase
     /// <summary>A counter that grows while there is progress, and the time at which it last grew.</summary>
     internal (ulong Value, long At) Progress { get; private set; }
 
-    /// <summary>When the healed subset was last seen with a leader.</summary>
+    /// <summary>When the nodes that were chosen to be healed first were last seen with a leader.</summary>
     internal long LastLed { get; set; }
 
     /// <summary>
@@ -33,7 +33,10 @@ internal sealed class SimulationPhase
     /// <summary>The leader and term at the time the cluster settled.</summary>
     internal (int Slot, Term Term) Settled { get; set; }
 
-    /// <summary>The number of remaining data losses, or -1 before that number is chosen.</summary>
+    /// <summary>
+    /// The number of remaining loss scenarios, or -1 before that number is chosen. The last one is a power failure or
+    /// crash, and the others lose log entries.
+    /// </summary>
     internal int LossesLeft { get; set; } = -1;
 
     /// <summary>

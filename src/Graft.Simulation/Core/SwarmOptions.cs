@@ -75,7 +75,9 @@ internal sealed class SwarmOptions
 
     internal bool IsDiskReordering { get; private set; }
 
-    /// <summary>How often, per thousand inputs, the turn is deferred so that inputs are batched.</summary>
+    /// <summary>
+    /// How often, per thousand inputs, <see cref="CoreNode.Turn"/> is deferred so that inputs are batched.
+    /// </summary>
     internal int BatchedPerMille { get; private set; }
 
     internal int FetchFailurePerMille { get; private set; }
@@ -90,7 +92,10 @@ internal sealed class SwarmOptions
 
     internal int ReadPercent { get; private set; }
 
-    /// <summary>The maximum number of nodes that may be down at once.</summary>
+    /// <summary>
+    /// A soft limit on the nodes that are down at once. Most faults that crash a node are skipped while this many are
+    /// down.
+    /// </summary>
     internal int DownMax { get; private set; }
 
     internal int WeightOf(FaultKind kind) => _weights[(int)kind];

@@ -9,10 +9,10 @@ public sealed partial class World
     private readonly SimulationPhase _act = new();
 
     /// <summary>
-    /// Advances the current phase. 1: faults are injected. 2: a sufficient subset is healed and must elect a leader. 3:
-    /// the subset must serve requests and settle. 4: all nodes are healed and must converge. 5: the cluster must stay
-    /// stable. 6: power is about to fail. 7 and 8: a leader is paused, and then more data is lost than a cluster can
-    /// tolerate.
+    /// Advances the current phase. These phases subdivide the four in docs/internals/simulation.md. 1: faults are
+    /// injected. 2: a sufficient subset is healed and must elect a leader. 3: the subset must serve requests and
+    /// settle. 4: all nodes are healed and must converge. 5: the cluster must stay stable. 6: power is about to fail. 7
+    /// and 8: a leader is paused, and then more data is lost than a cluster can tolerate.
     /// </summary>
     private void Act()
     {
@@ -142,8 +142,8 @@ public sealed partial class World
         }
     }
 
-    // Returns the newest configuration known to be committed and all later ones in any log. One of them will take
-    // effect.
+    // Returns the latest configuration of each running node, except those that are older than the newest configuration
+    // known to be committed. Any of them may take effect.
     private List<Membership> FindPossibleConfigs()
     {
         LogIndex committed = LogIndex.Zero;

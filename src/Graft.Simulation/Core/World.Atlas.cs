@@ -113,7 +113,7 @@ public sealed partial class World
     {
         foreach (SimNode other in _nodes)
         {
-            // Wipe one voter at a time, and the next only after the first has been replaced.
+            // Wipe one member at a time, and the next only after the first has been removed from the membership.
             if (other.IsWiped && IsAnywhereMember(other.Id))
             {
                 return;

@@ -229,7 +229,7 @@ public sealed partial class World
     }
 
     // Promotes the learners and removes most old voters, so that the old and new quorums overlap only through the joint
-    // phase.
+    // phase. If there is no learner to promote, adds some for a later turnover instead.
     private MembershipChange DrawTurnover(Membership current)
     {
         MembershipChange change = MembershipChange.None;
@@ -307,7 +307,7 @@ public sealed partial class World
 
         SimNode node = AddMachine(new CoreDisk(), isWitness);
 
-        // Some machines are added before they are running, and some of those don't start until they are needed.
+        // Some machines are added before they are running, and start up to 20 election timeouts later.
         if (_random.Nemesis.Chance(800))
         {
             Start(node);

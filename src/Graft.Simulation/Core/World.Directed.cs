@@ -332,7 +332,7 @@ public sealed partial class World
         );
     }
 
-    // The old and new voter sets are disjoint, and are partitioned in the middle of the change. The leader often
+    // The old and new voter sets are mostly disjoint, and are partitioned in the middle of the change. The leader often
     // crashes before the configuration entry reaches its own disk.
     private void TurnOver(SimNode leader)
     {

@@ -175,8 +175,8 @@ public sealed partial class World
         return hasCopy && HasQuorum(members.IncomingVoters, id => _isChosen[(int)id.Value]);
     }
 
-    // The leader is paused and isolated. The other nodes elect a new leader, and then lose their logs, including their
-    // record of the newer term.
+    // The leader is paused and isolated. The other nodes elect a new leader, which is then lost permanently. Most of
+    // its followers lose their logs, including their record of the newer term.
     private void FallAsleep(SimNode leader)
     {
         _act.HasSlept = true;

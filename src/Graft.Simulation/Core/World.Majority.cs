@@ -9,7 +9,8 @@ public sealed partial class World
     // Generous, because campaigns fail more often with lossy, slow links and late timers and disks.
     private const int TimeoutsDuringFaults = 60;
 
-    // There are four checks per election timeout.
+    // The number of consecutive checks after which a node that has recovered its lost data counts as healed. There are
+    // four checks per election timeout.
     private const int ChecksToHeal = 40;
 
     private readonly MajorityTimes _majority = new();

@@ -550,8 +550,8 @@ public sealed partial class World
         _queue.Add(_time + 1 + length, EventKind.Resume, node.Slot, node.Life, 0);
     }
 
-    // Processes the backlog in a burst, in arrival order, except that one event, such as a timer, may jump to the
-    // front.
+    // Processes the backlog in a burst, in arrival order, except that one event, such as a timer, may swap places with
+    // the first.
     private void Resume(SimNode node)
     {
         if (!node.IsPaused)

@@ -13,8 +13,8 @@ public sealed partial class World
     // entries then arrive, and the snapshot is passed to a core whose log has just grown past the snapshot.
     private void SnapshotOvertaken(SimNode leader)
     {
-        // Run one scenario at a time. Start the next only if the previous scenario has missed the first window or has
-        // finished.
+        // Run one scenario at a time. Start the next only if the previous scenario has finished, or its leader never
+        // reached the moment for taking the snapshot.
         bool isBusy = _held.IsActive && !_nodes[_held.From].Fetch.IsToBeTakenMidstream;
         if (isBusy || Follower(leader) is not { } follower)
         {

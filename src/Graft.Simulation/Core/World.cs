@@ -9,8 +9,9 @@ namespace Graft.Simulation.Core;
 /// </summary>
 /// <remarks>
 /// <para>
-/// There are two main phases. The first injects every kind of fault and mainly checks safety. Then the faults stop, a
-/// sufficient subset of the cluster is healed, the remaining nodes follow later, and the cluster must settle.
+/// There are two main phases. The first injects the kinds of fault that the seed selects, and mainly checks safety.
+/// Then the faults stop, a sufficient subset of the cluster is healed, the remaining nodes follow later, and the
+/// cluster must settle.
 /// </para>
 /// <para>
 /// An event is one input to one core followed by a <see cref="CoreNode.Turn"/>, which some seeds defer for several
@@ -54,7 +55,7 @@ public sealed partial class World
 
     internal static ClusterId Cluster => new(0x6AF7);
 
-    /// <summary>Runs one seed from bootstrap until the cluster settles, or until the first violation.</summary>
+    /// <summary>Runs one seed from bootstrap through all of its phases, or until the first violation.</summary>
     public static SeedReport Run(ulong seed, RunSettings settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -132,8 +133,8 @@ public sealed partial class World
         return node;
     }
 
-    // Start clocks just before the limits of 32-bit milliseconds, a double's 53 bits and 63-bit ticks, so that they
-    // cross them soon.
+    // Start most clocks just before a boundary, so that they cross it soon: zero, the limits of 32-bit milliseconds, a
+    // double's 53 bits, or 2^62 ticks.
     private DriftingClock DrawClock()
     {
         long edge = _random.Hosts.Next(0, 7) switch

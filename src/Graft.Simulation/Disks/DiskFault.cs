@@ -21,7 +21,9 @@ public enum DiskFault
     /// </summary>
     Deny,
 
-    /// <summary>The disk has no space for this call. Applies to creating, extending, writing and renaming.</summary>
+    /// <summary>
+    /// The disk has no space for this call. Applies to creating, locking, setting the length, writing and renaming.
+    /// </summary>
     NoSpace,
 
     /// <summary>A read returns fewer bytes than are available.</summary>

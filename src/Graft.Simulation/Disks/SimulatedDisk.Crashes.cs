@@ -147,8 +147,9 @@ public sealed partial class SimulatedDisk
     /// Creates an independent disk with the same content, names, pending changes, counters and scheduled faults.
     /// </summary>
     /// <remarks>
-    /// The fork has no open files or locks. Each fork has separate random streams, so forks crash differently, and
-    /// forking doesn't affect the original disk.
+    /// The fork has no open files or locks, and doesn't inherit a past or scheduled process death
+    /// (<see cref="DieAtCall"/>). Each fork has separate random streams, so forks crash differently, and forking
+    /// doesn't affect the original disk.
     /// </remarks>
     public SimulatedDisk Fork()
     {
@@ -354,7 +355,9 @@ public sealed partial class SimulatedDisk
         }
     }
 
-    /// <summary>Frees the files and directories that no durable, visible or pending name refers to.</summary>
+    /// <summary>
+    /// Frees the files and directories that no durable, visible or pending name refers to, except open files.
+    /// </summary>
     private void Sweep()
     {
         bool[] isNamed = new bool[_inodes.Count];

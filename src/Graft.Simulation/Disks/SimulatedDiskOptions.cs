@@ -6,9 +6,10 @@ namespace Graft.Simulation.Disks;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulatedDiskOptions
 {
-    /// <summary>The granularity of torn writes: 512 or 4096 bytes.</summary>
+    /// <summary>The granularity of torn writes, in bytes. Must be positive, and is typically 512 or 4096.</summary>
     /// <remarks>
-    /// The default is 512, because the smaller size produces more states, including all those of the larger.
+    /// The default is 512, because a smaller sector size produces more states, including all those of 4096-byte
+    /// sectors.
     /// </remarks>
     public int SectorBytes { get; init; } = 512;
 

@@ -72,7 +72,8 @@ internal sealed record GroupState(HardState Hard, LogStart Start, EntryId Base, 
         };
 
     /// <summary>
-    /// Returns the prefix that a leader is certain to have: up to the commit index, or up to that of an earlier loss.
+    /// Returns the prefix that a leader is certain to have: up to the commit index, or the <see cref="Committed"/>
+    /// prefix from an earlier loss if that is at least as long.
     /// </summary>
     internal GroupState ToCommitted() =>
         Committed is { } earlier && earlier.Last.Index >= Hard.Commit

@@ -69,9 +69,9 @@ internal sealed partial class LogDriver
         && bytes[at..].StartsWith("GRAFTID1"u8)
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes[(at + 60)..]) == Crc32C.Of(bytes.Slice(at, 60));
 
-    // Every group touched by this batch or the previous one must have a row (format section 2.3), and every truncation
-    // a record (2.2). Recovery would rarely notice missing truncation records, because the rows and later appends carry
-    // the same information.
+    // Every group touched by this batch or the previous one must have a row (docs/internals/storage-format.md, section
+    // 2.3), and every truncation a record (section 2.2). Recovery would rarely notice missing truncation records,
+    // because the rows and later appends carry the same information.
     private void CheckFormat(ulong batch)
     {
         SortedSet<ulong> touched = [.. _written.Writes.Select(write => write.Group.Value)];

@@ -233,8 +233,8 @@ internal sealed partial class LogDriver
         return Known(validStates[0], found);
     }
 
-    // A case that the format can't detect (section 1): everything since the group's removal is lost, so the group's
-    // previous incarnation reappears, with an unknown loss.
+    // A case that the format can't detect (docs/internals/storage-format.md, section 1): everything since the group's
+    // removal is lost, so the group's previous incarnation reappears, with an unknown loss.
     private bool IsEarlierIncarnation(GroupId group, GroupState state, GroupState[] known) =>
         state.Lost is { HighestAcknowledged: null }
         && _history.Exists(earlier =>

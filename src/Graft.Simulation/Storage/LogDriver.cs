@@ -63,8 +63,8 @@ internal sealed partial class LogDriver
     internal long Losses { get; private set; }
 
     /// <summary>
-    /// Set when the medium is corrupted. The next recovery must detect this, and is checked only against the rules for
-    /// corruption.
+    /// Set when the medium is corrupted. The next recovery is checked only against the rules for corruption: it must
+    /// report any lost data, unless the damage looks like a torn last batch.
     /// </summary>
     internal bool IsCorrupted
     {

@@ -10,7 +10,8 @@ public sealed class LogRunSettings
     public bool AllowsRot { get; init; }
 
     /// <summary>
-    /// Whether some of the other seeds lose or misdirect writes. This changes the history that a seed produces.
+    /// Whether some of the seeds that don't corrupt the medium (<see cref="AllowsRot"/>) lose or misdirect writes. This
+    /// changes the history that a seed produces.
     /// </summary>
     public bool AllowsFalseWrites { get; init; }
 

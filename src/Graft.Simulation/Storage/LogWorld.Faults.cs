@@ -84,7 +84,8 @@ public sealed partial class LogWorld
 
     private void EndProcess(bool isPowerLost, bool isInFlight = false)
     {
-        // Data that the next recovery reads from the page cache is not durable yet.
+        // After a kill between write and flush, the next recovery reads data from the page cache that is not durable
+        // yet.
         _startsUnproven = isInFlight && !isPowerLost;
         _crashes++;
         _driver.Abandon();

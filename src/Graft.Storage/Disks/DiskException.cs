@@ -3,7 +3,7 @@ namespace Graft.Storage;
 /// <summary>Thrown when a call to an <see cref="IDisk"/> fails.</summary>
 public sealed class DiskException : Exception
 {
-    /// <summary>Begins the <see cref="Operation"/> of every failed fsync, as in "flush directory".</summary>
+    /// <summary>The prefix of <see cref="Operation"/> for every failed fsync, as in "flush directory".</summary>
     internal const string FlushOperation = "flush";
 
     /// <summary>Creates the exception, and builds its message from the arguments.</summary>

@@ -34,7 +34,10 @@ public static class DiskSelfTest
     /// the disk I/O completes.
     /// </remarks>
     /// <param name="disk">The data directory.</param>
-    /// <returns>The result, which also reports any disk failure. Disk failures are not thrown.</returns>
+    /// <returns>
+    /// The result, which also reports any disk failure. Disk failures are not thrown. If the disk is full, the test
+    /// stops early and passes.
+    /// </returns>
     public static DiskSelfTestResult Run(FileDisk disk)
     {
         ArgumentNullException.ThrowIfNull(disk);

@@ -9,8 +9,8 @@ namespace Graft.Storage;
 /// .NET's own flush loses the system's error on Linux, and cannot fsync directories; see docs/internals/decisions/0007.
 /// </para>
 /// <para>
-/// Files are accessible only to their owner (0600, directories 0700). A path outside the root throws
-/// <see cref="ArgumentException"/>. Symbolic links below the root are followed, and are the administrator's
+/// On Linux and macOS, new files are accessible only to their owner (0600, directories 0700). A path outside the root
+/// throws <see cref="ArgumentException"/>. Symbolic links below the root are followed, and are the administrator's
 /// responsibility.
 /// </para>
 /// <para>

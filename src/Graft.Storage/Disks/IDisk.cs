@@ -15,7 +15,7 @@ namespace Graft.Storage;
 /// without an earlier one, a new file without its contents, or either name of a renamed file.
 /// </para>
 /// <para>
-/// All failures throw <see cref="DiskException"/>. A failed fsync must not be retried; see
+/// All I/O failures throw <see cref="DiskException"/>. A failed fsync must not be retried; see
 /// <see cref="IDiskFile.Flush"/>.
 /// </para>
 /// <para>This interface is thread-safe. Files have their own threading rules.</para>

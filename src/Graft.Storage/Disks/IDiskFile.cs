@@ -36,7 +36,8 @@ public interface IDiskFile : IDisposable
 
     /// <summary>
     /// Starts asynchronous writeback of a range, to shorten a subsequent <see cref="Flush"/>. This call is only a hint
-    /// and makes nothing durable. Any errors are reported by the flush.
+    /// and makes nothing durable. Writeback errors are reported by the flush, but this call may throw if an earlier
+    /// flush failed.
     /// </summary>
     void BeginFlush(long offset, long length) { }
 

@@ -23,7 +23,9 @@ internal sealed class DirectoryIdentity
 
     private DirectoryIdentity(IDisk disk, LogOptions options) => (_disk, _options) = (disk, options);
 
-    /// <summary>The number of times that the directory has been started.</summary>
+    /// <summary>
+    /// The number of times that the directory has been started. A number may be skipped after corruption.
+    /// </summary>
     internal uint Incarnation { get; private set; }
 
     /// <summary>The newest segment recorded as containing a durable batch.</summary>

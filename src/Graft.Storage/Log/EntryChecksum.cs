@@ -6,8 +6,8 @@ namespace Graft.Storage;
 
 /// <summary>The end-to-end checksum of an entry, computed once when the entry is created.</summary>
 /// <remarks>
-/// The checksum is verified on receipt, during recovery and on every read. Never recompute the checksum of an entry
-/// received from elsewhere, because that would hide any corruption in transit (H17 in docs/internals/museum.md).
+/// The checksum is verified on receipt, during recovery and on every read from disk. Never recompute the checksum of an
+/// entry received from elsewhere, because that would hide any corruption in transit (H17 in docs/internals/museum.md).
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class EntryChecksum

@@ -232,8 +232,8 @@ internal sealed class GroupRecovery(GroupLog log)
                 : $"Entry {hole} is unreadable. ";
         }
 
-        // Unless a later row confirmed them, entries above the commit index at the point of corruption may have been
-        // replaced by the missing records.
+        // Unless a later GroupRow confirmed them, entries above the commit index at the point of corruption may have
+        // been replaced by the missing records.
         ulong certain = Math.Min(_suspectAbove ?? ulong.MaxValue, _isPending ? _commitBeforeDamage : ulong.MaxValue);
         intact = Math.Max(Math.Min(intact, certain), start);
         if (!_hasStart)

@@ -62,7 +62,9 @@ internal sealed class LogEnd(SegmentFiles files)
         return end;
     }
 
-    /// <summary>Returns the position of a segment's first readable record, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the sequence and batch numbers of a segment's first readable record, or null if there is none.
+    /// </summary>
     /// <remarks>
     /// Loads the whole segment only if its first record is unreadable, to avoid reading every segment twice.
     /// </remarks>

@@ -2,7 +2,10 @@ using Graft.Consensus;
 
 namespace Graft.Storage;
 
-/// <summary>Prevents compaction of part of a group's log until the pin is disposed.</summary>
+/// <summary>
+/// Holds back compaction of part of a group's log until the pin is disposed, by limiting the result of
+/// <see cref="WriteAheadLog.CompactableTo"/>.
+/// </summary>
 public sealed class LogPin : IDisposable
 {
     private readonly WriteAheadLog _log;

@@ -12,8 +12,8 @@ public enum LogReadOutcome
     NotInLog,
 
     /// <summary>
-    /// The next entry is unreadable or corrupt; the preceding entries are in the buffer. A leader steps down, and the
-    /// node must be restarted so that recovery can determine which entries were lost.
+    /// The next entry is unreadable or corrupt; the preceding entries are in the buffer. A Graft node then fails, and
+    /// must be restarted so that recovery can determine which entries were lost.
     /// </summary>
     Damaged,
 }

@@ -66,7 +66,8 @@ internal sealed class LogRecovery
         ulong newest = end.Count == 0 ? 0 : end[^1];
         Sort(files, number => named.ContainsKey(number) || end.Contains(number));
 
-        // Report only needed segments. A mismatched header is normal in a spare whose rename was undone by a crash.
+        // Report only needed segments. A mismatched header is normal in a recycled segment file whose rename was undone
+        // by a crash.
         Notes.AddRange(
             Needed
                 .Where(segment => _files.IsHeaderDamaged(segment.Number))
@@ -122,8 +123,8 @@ internal sealed class LogRecovery
 
             if (!_files.IsLoaded(number))
             {
-                // Check for bad sectors. This file will become a spare, and bad sectors there would look like
-                // corruption of new records.
+                // Check for bad sectors. This file may be reused for a new segment, and bad sectors there would look
+                // like corruption of new records.
                 _files.Load(number, file);
             }
 

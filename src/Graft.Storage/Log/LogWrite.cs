@@ -19,7 +19,7 @@ public sealed class LogWrite
     /// <summary>The group that the write belongs to.</summary>
     public GroupId Group { get; private set; }
 
-    /// <summary>The new term and vote, or null if unchanged.</summary>
+    /// <summary>The new term, vote, commit index and log kind, or null if unchanged.</summary>
     public HardState? HardState { get; set; }
 
     /// <summary>Compacts the log up to an entry.</summary>
@@ -48,8 +48,9 @@ public sealed class LogWrite
     public LostEntries? Lost { get; set; }
 
     /// <summary>
-    /// Whether this write supersedes the group's earlier writes that a full disk rejected. Otherwise every later write
-    /// of the group is also rejected until the first rejected one is resubmitted (<see cref="RefusedWrites"/>).
+    /// Whether this write supersedes the group's earlier writes that a full disk rejected. Otherwise the group's later
+    /// writes, except for some compactions, are also rejected until the first rejected one is resubmitted
+    /// (<see cref="RefusedWrites"/>).
     /// </summary>
     public bool ReplacesRefused { get; set; }
 

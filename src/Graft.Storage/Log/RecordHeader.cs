@@ -29,7 +29,9 @@ internal struct RecordHeader
 
     internal readonly bool IsEntry => Kind is RecordKind.Command or RecordKind.NoOp or RecordKind.Membership;
 
-    /// <summary>Whether the kind is known and the numbers are in range (R2).</summary>
+    /// <summary>
+    /// Whether the kind is known and the numbers are in range (R2 in docs/internals/storage-format.md).
+    /// </summary>
     /// <remarks>
     /// A valid header checksum shows that this log wrote the bytes, not that the values make sense. Numbers that pass
     /// this test can be incremented or decremented without overflow.
@@ -49,7 +51,8 @@ internal struct RecordHeader
     internal static long ExtentOf(long bodyLength) => Size + ((bodyLength + 7) & ~7L);
 
     /// <summary>
-    /// Whether the header checksum and salt tag are correct (R1), and the record belongs to this segment (R3).
+    /// Whether the header checksum and salt tag are correct, and the record belongs to this segment (R1 and R3 in
+    /// docs/internals/storage-format.md).
     /// </summary>
     internal static bool IsValid(ReadOnlySpan<byte> bytes, uint segment, ulong salt) =>
         (BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]) == segment || Planted.RecycledTailAccepted)
@@ -97,7 +100,7 @@ internal struct RecordHeader
             Flags = (RecordFlags)bytes[61],
         };
 
-    /// <summary>Writes the header and computes its check.</summary>
+    /// <summary>Writes the header, and stores its checksum in <see cref="Check"/>.</summary>
     internal void Write(Span<byte> bytes, ulong salt)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[4..], Previous);

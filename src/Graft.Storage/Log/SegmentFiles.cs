@@ -64,7 +64,7 @@ internal sealed class SegmentFiles(IDisk disk, string directory, LogOptions opti
         }
     }
 
-    // All headers are checked before anything is modified, so another node's log is rejected untouched.
+    // All headers are checked before any segment is modified, so another node's segments are rejected untouched.
     private void CheckHeader(string name, ulong number, IDiskFile file, Span<byte> block)
     {
         bool isRead;

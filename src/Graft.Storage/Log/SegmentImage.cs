@@ -38,7 +38,9 @@ internal sealed class SegmentImage(ulong salt)
         _bytes.AsSpan(Length).Clear();
     }
 
-    /// <summary>Reads a segment's first record header, if it is valid (R1, R3).</summary>
+    /// <summary>
+    /// Reads a segment's first record header, if it is valid (R1 and R3 in docs/internals/storage-format.md).
+    /// </summary>
     internal bool TryReadFirst(ulong number, IDiskFile file, out RecordHeader header)
     {
         header = default;
@@ -86,7 +88,9 @@ internal sealed class SegmentImage(ulong salt)
     /// <summary>Whether any bytes in the range were unreadable.</summary>
     internal bool IsUnreadable(long from, long to) => _unreadable.Exists(range => range.From < to && from < range.To);
 
-    /// <summary>Whether the body matches its checksum and is well-formed (R5).</summary>
+    /// <summary>
+    /// Whether the body matches its checksum and is well-formed (R5 in docs/internals/storage-format.md).
+    /// </summary>
     internal bool IsBodyIntact(long at, in RecordHeader header)
     {
         if ((header.Flags & RecordFlags.HeadersOnly) != 0)

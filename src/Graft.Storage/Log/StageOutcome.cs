@@ -12,8 +12,8 @@ public enum StageOutcome
     BatchFull,
 
     /// <summary>
-    /// The disk has no space for another segment, and the reserved space is only for votes, terms and configurations.
-    /// At most a prefix of the write's entries was staged. Stage the write again once space has been freed.
+    /// The disk has no space for another segment, and the write may not use the reserved space, which excludes
+    /// commands. At most a prefix of the write's entries was staged. Stage the write again once space has been freed.
     /// </summary>
     NoSpace,
 }

@@ -38,7 +38,8 @@ public sealed partial class WriteAheadLog
 
     /// <summary>
     /// Whether a group should be compacted regardless of its size. Each segment starts with a list of the older
-    /// segments still needed, and that list is growing too large. Thread-safe.
+    /// segments still needed, and that list is growing too large. Thread-safe. Never blocks, and so returns false while
+    /// another thread holds the log's lock.
     /// </summary>
     public bool IsTooLong(GroupId id)
     {

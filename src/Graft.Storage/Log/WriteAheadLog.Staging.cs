@@ -7,8 +7,8 @@ public sealed partial class WriteAheadLog
 {
     private readonly TailBlock[] _blocks;
 
-    // The groups modified by the current and the previous batch. _touchedBefore may contain groups whose row no longer
-    // needs repeating, because skipping them is cheaper than removing them.
+    // The groups modified by the current and the previous batch. _touchedBefore may contain groups whose GroupRow no
+    // longer needs repeating, because skipping them is cheaper than removing them.
     private List<GroupLog> _touched = [];
     private List<GroupLog> _touchedBefore = [];
     private int _rowsDue;
@@ -83,8 +83,8 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Stages a mark: an empty batch in its own disk block, which proves that the previous batch was durable even if
-    /// that batch is later corrupted.
+    /// Stages a mark: an empty batch, in its own disk block if possible, which proves that the previous batch was
+    /// durable even if that batch is later corrupted.
     /// </summary>
     /// <returns>False if there is no space for it, in which case nothing is staged.</returns>
     public bool StageMark() => StageMark(RecordFlags.None);
@@ -313,8 +313,8 @@ public sealed partial class WriteAheadLog
 
     private long StagedInSegment => _isOpen ? StagedBytes : 0;
 
-    // The size of the batch's end record with one additional row, plus its opening records if the batch is not open
-    // yet.
+    // The size of the batch's end record with one additional GroupRow, plus the batch's opening records if it is not
+    // open yet.
     private long EndExtent()
     {
         long extent = RecordHeader.ExtentOf((RowCount + 1L) * GroupRow.Size);
@@ -523,7 +523,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // The next batch repeats the rows of the groups that this one touched.
+    // The next batch repeats the GroupRow of each group that this batch modified.
     private void CarryOverRows()
     {
         foreach (GroupLog group in _touchedBefore)

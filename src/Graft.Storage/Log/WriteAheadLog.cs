@@ -52,7 +52,10 @@ public sealed partial class WriteAheadLog : IDisposable
         _spares = new SparePool(disk, Directory, options.SegmentBytes);
     }
 
-    /// <summary>The number of times that the log in this directory has been opened, including this time.</summary>
+    /// <summary>
+    /// The number of times that the log in this directory has been opened, including this time. A number may be skipped
+    /// after corruption.
+    /// </summary>
     public Incarnation Incarnation { get; private set; }
 
     /// <summary>The result of recovery when the log was opened.</summary>
@@ -85,8 +88,9 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <param name="options">The expected cluster and node, and the sizes.</param>
     /// <exception cref="ArgumentException">A size is out of range. Nothing was changed.</exception>
     /// <exception cref="StorageRefusedException">
-    /// The directory belongs to another node or cluster, has a newer format, has a corrupt identity, or is in use;
-    /// nothing was changed. Or the requested segment size is too small for the log's contents; nothing was lost.
+    /// The directory belongs to another node or cluster, has a newer format, has a missing or corrupt identity, is in
+    /// use, or failed the disk self-test; the log's segments were not changed. Or the requested segment size is too
+    /// small for the log's contents; nothing was lost.
     /// </exception>
     /// <exception cref="StorageFailedException">The disk failed. The attempt lost no acknowledged data.</exception>
     public static WriteAheadLog Open(IDisk disk, LogOptions options)
@@ -200,7 +204,8 @@ public sealed partial class WriteAheadLog : IDisposable
         return group;
     }
 
-    // Writer only. Caches the last group, because validation and staging of a write both look up the same group.
+    // Requires _gate, except during recovery. Caches the last group, because validation and staging of a write both
+    // look up the same group.
     private GroupLog? Find(GroupId id)
     {
         if (_lastGroup is { } last && last.Id == id)

@@ -16,8 +16,9 @@ namespace Graft.Storage;
 /// <para>
 /// The log and the snapshots are written independently, and may disagree after a crash or corruption. A snapshot is
 /// committed state, so a log that doesn't contain the snapshot's last entry is safely discarded. Any other mismatch is
-/// corruption: the log is truncated at that point and the group reports <see cref="LostEntries"/>, because a node that
-/// votes with a shorter log than it acknowledged could undo a commit.
+/// corruption. Unless the snapshot can replace the corrupt part, the log is truncated at that point and the group
+/// reports <see cref="LostEntries"/>, because a node that votes with a shorter log than it acknowledged could undo a
+/// commit.
 /// </para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]

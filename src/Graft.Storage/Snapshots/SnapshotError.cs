@@ -6,7 +6,9 @@ public enum SnapshotError
     /// <summary>The disk is full. The partial file was removed, and nothing was published.</summary>
     NoSpace,
 
-    /// <summary>The same snapshot is already being written or received.</summary>
+    /// <summary>
+    /// The same snapshot is already being written or received, or the group is already receiving another.
+    /// </summary>
     Busy,
 
     /// <summary>The snapshot does not exist.</summary>

@@ -111,7 +111,8 @@ internal sealed class SnapshotFile
     }
 
     /// <summary>
-    /// Makes the contents durable, then the final name (D1). Always closes the file, even on failure.
+    /// Makes the contents durable, then the final name (D1 in docs/internals/snapshot-format.md). Always closes the
+    /// file, even on failure.
     /// </summary>
     public void Publish()
     {

@@ -69,7 +69,10 @@ internal static class SnapshotFormat
             : throw new ArgumentException($"The snapshot header is invalid {fault}.", nameof(snapshot));
     }
 
-    /// <summary>Checks (S1) and the length condition of (S2) on the first <see cref="PrefixBytes"/> bytes.</summary>
+    /// <summary>
+    /// Checks the magic number (S1) and the limits of the header length (S2) in the first <see cref="PrefixBytes"/>
+    /// bytes.
+    /// </summary>
     public static SnapshotFault? ReadPrefix(ReadOnlySpan<byte> bytes, out int headerBytes)
     {
         headerBytes = 0;
@@ -88,7 +91,9 @@ internal static class SnapshotFormat
         return null;
     }
 
-    /// <summary>Parses a complete header and checks (S2) to (S5).</summary>
+    /// <summary>
+    /// Parses a complete header, and checks its CRC, version, identity, chunk size and membership (S2 to S5).
+    /// </summary>
     public static SnapshotFault? ReadHeader(
         ReadOnlySpan<byte> bytes,
         SnapshotExpectation expectation,
@@ -213,8 +218,8 @@ internal static class SnapshotFormat
     }
 
     /// <summary>
-    /// Parses the footer that starts at <paramref name="offset"/>, and checks (S7) and the parts of (S8) that don't
-    /// need the content.
+    /// Parses the footer that starts at <paramref name="offset"/>, and checks its magic number and CRC (S7) and the
+    /// file length (S8). The content length is not checked.
     /// </summary>
     public static SnapshotFault? ReadFooter(
         SnapshotHeader header,

@@ -7,7 +7,7 @@ namespace Graft.Storage;
 /// <remarks>
 /// <para>
 /// Not thread-safe. The header, each chunk and the footer are written to the file only after verification; see
-/// docs/internals/snapshot-format.md, Receipt.
+/// "Receiving a snapshot" in docs/internals/snapshot-format.md.
 /// </para>
 /// <para>
 /// Disposing the receiver without <see cref="Complete"/> keeps the partial file, from which
@@ -63,7 +63,7 @@ public sealed class SnapshotReceiver : IDisposable
     /// The store has failed permanently, in this or an earlier call.
     /// </exception>
     /// <exception cref="ObjectDisposedException">
-    /// The receiver was completed or abandoned, or an earlier call threw.
+    /// The receiver was completed, abandoned or disposed, or an earlier disk write failed.
     /// </exception>
     public SnapshotReceipt Write(long offset, ReadOnlySpan<byte> bytes)
     {
@@ -115,7 +115,7 @@ public sealed class SnapshotReceiver : IDisposable
     /// The store has failed permanently. Whether the snapshot was published is unknown until the next start.
     /// </exception>
     /// <exception cref="ObjectDisposedException">
-    /// The receiver was completed or abandoned, or an earlier call threw.
+    /// The receiver was completed, abandoned or disposed, or an earlier disk write failed.
     /// </exception>
     public Snapshot Complete()
     {
@@ -152,7 +152,10 @@ public sealed class SnapshotReceiver : IDisposable
         _parser.Dispose();
     }
 
-    /// <summary>Replays the data left by an earlier transfer, as if it came from the sender (D5).</summary>
+    /// <summary>
+    /// Replays the data left by an earlier transfer, as if it came from the sender (D5 in
+    /// docs/internals/snapshot-format.md).
+    /// </summary>
     internal void Resume()
     {
         byte[] buffer = new byte[ReadBytes];

@@ -31,7 +31,8 @@ public sealed partial class SnapshotStore
     /// </summary>
     /// <param name="group">The group.</param>
     /// <param name="warnings">
-    /// Receives a warning for each newer, corrupt snapshot. Such files are set aside (renamed), not deleted (D3).
+    /// Receives a warning for each newer, corrupt snapshot. Such files are set aside (renamed), not deleted (D3 in
+    /// docs/internals/snapshot-format.md).
     /// </param>
     /// <returns>
     /// The snapshot, or null if there is none. The caller must decide whether the log compensates for a corrupt one.
@@ -134,7 +135,7 @@ public sealed partial class SnapshotStore
         }
 
         // Make the successor's name durable first, so that a crash can't lose both the old snapshot and the new one
-        // (H22).
+        // (H22 in docs/internals/museum.md).
         FlushNames(group);
         var deleted = new List<string>();
         DeleteUnused(superseded, deleted, warnings);

@@ -288,7 +288,9 @@ public sealed partial class SnapshotStore
         return failure;
     }
 
-    /// <summary>Makes a group's directory and its entries durable (D1, D2).</summary>
+    /// <summary>
+    /// Makes a group's directory and its entries durable (D1 and D2 in docs/internals/snapshot-format.md).
+    /// </summary>
     internal void FlushNames(GroupId group)
     {
         try
@@ -300,8 +302,8 @@ public sealed partial class SnapshotStore
                 isDurable = _durable.Contains(group);
             }
 
-            // Fsync the parents once per process, even if the directories already existed: their creator may have
-            // crashed before doing so.
+            // Fsync the parents on this store's first call for each group, even if the directories already existed:
+            // their creator may have crashed before doing so.
             if (!isDurable)
             {
                 _disk.FlushDirectory(SnapshotPaths.Root);

@@ -35,7 +35,8 @@ public sealed record LogRecord(
 )
 {
     /// <summary>
-    /// Whether the record satisfies rules R1 to R5, which involve only this record and the preceding one.
+    /// Whether the record satisfies rules R1 to R5 in docs/internals/storage-format.md, which involve only this record
+    /// and the preceding one.
     /// </summary>
     public bool IsSound => Fault.Length == 0;
 

@@ -83,7 +83,10 @@ public sealed class BatchWriter
         _notifyDurable = NotifyDurable;
     }
 
-    /// <summary>The number of fsyncs performed for writes, excluding those for marks and maintenance.</summary>
+    /// <summary>
+    /// The number of fsyncs performed for writes, excluding those for maintenance and for the empty batches of
+    /// <see cref="WriteAheadLog.StageMark()"/>.
+    /// </summary>
     public long Flushes { get; private set; }
 
     /// <summary>The number of bytes that those fsyncs made durable.</summary>
@@ -190,7 +193,8 @@ public sealed class BatchWriter
     }
 
     /// <summary>
-    /// Makes the batch written by <see cref="Write"/> durable, and completes its writes. Blocks during the fsync.
+    /// Makes the batch written by <see cref="Write"/> durable. Blocks during the fsync. The batch's writes are
+    /// completed now or, if the next batch is already staged, by the next <see cref="Write"/> at the latest.
     /// </summary>
     public void Flush()
     {

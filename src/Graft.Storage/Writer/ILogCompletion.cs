@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace Graft.Storage;
 
 /// <summary>
-/// Receives the outcome of a write. The methods are called on the writer's threads, for one write of a group at a time.
-/// Other writes wait meanwhile, so record the outcome, submit any follow-up writes, and return quickly.
+/// Receives the outcome of a write. The methods are called on the thread that drives the writer, or on the writer's
+/// notifier thread. <see cref="Durable"/> is called for one write at a time, in flush order. Other writes wait
+/// meanwhile, so record the outcome, submit any follow-up writes, and return quickly.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILogCompletion

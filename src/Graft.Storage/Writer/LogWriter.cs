@@ -33,7 +33,10 @@ public sealed class LogWriter : IDisposable
         _thread.UnsafeStart();
     }
 
-    /// <summary>The number of fsyncs performed for writes, excluding those for marks and maintenance.</summary>
+    /// <summary>
+    /// The number of fsyncs performed for writes, excluding those for maintenance and for the empty batches of
+    /// <see cref="WriteAheadLog.StageMark()"/>.
+    /// </summary>
     public long Flushes => _batches.Flushes;
 
     /// <summary>The number of bytes that those fsyncs made durable.</summary>

@@ -7,9 +7,9 @@ namespace Graft.Storage;
 public sealed record LogWriterOptions
 {
     /// <summary>
-    /// How long the log must be idle before a mark is written after the last batch. A shorter time narrows the window
-    /// in which corruption of that batch goes undetected, but costs an fsync whenever the log becomes idle. The default
-    /// is 50 ms.
+    /// How long the log must be idle before a mark (an empty batch that proves the last batch durable) is written. A
+    /// shorter time narrows the window in which corruption of the last batch goes undetected, but costs an fsync
+    /// whenever the log becomes idle. The default is 50 ms.
     /// </summary>
     public TimeSpan IdleMark { get; init; } = TimeSpan.FromMilliseconds(50);
 
@@ -18,10 +18,12 @@ public sealed record LogWriterOptions
 
     /// <summary>
     /// An optional wrapper around the callback that runs the completions of durable writes. The wrapper must invoke the
-    /// callback, and is used only when no other write is waiting. If null, the callback is invoked directly.
+    /// callback, and is used only when nothing is staged for the next batch. If null, the callback is invoked directly.
     /// </summary>
     public Action<Action>? Tell { get; init; }
 
-    /// <summary>Called once, on the writer's thread, when the log fails permanently.</summary>
+    /// <summary>
+    /// Called once when the log fails permanently, on the writer's thread or in <see cref="LogWriter.TryWrite"/>.
+    /// </summary>
     public Action<StorageFailedException>? OnFailed { get; init; }
 }

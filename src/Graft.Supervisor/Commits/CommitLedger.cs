@@ -50,7 +50,7 @@ internal sealed class CommitLedger
 
     internal bool HasOpenCommit => _open.Frame != 0;
 
-    /// <summary>The pages that the open commit wrote.</summary>
+    /// <summary>The pages written by the open commit, which is replicated but not yet visible locally.</summary>
     internal PageNumbers OpenPages => _openPages;
 
     /// <summary>Compares the copy with the local state. Closes the open commit if it has become visible.</summary>

@@ -163,7 +163,8 @@ internal sealed class DatabaseGuard
     }
 
     /// <summary>
-    /// Compares the copy with the local state and starts a repair if needed. Must be called every few milliseconds.
+    /// Compares the copy with the local state and starts a repair if needed. Must be called periodically, and every few
+    /// milliseconds while <see cref="IsUnsettled"/> is true.
     /// </summary>
     internal void Poll()
     {

@@ -37,7 +37,10 @@ internal sealed unsafe partial class WalModeConnection : IDisposable
 
     internal int PageSize { get; }
 
-    /// <summary>Closes the connection, which checkpoints the WAL into the main file and deletes the WAL.</summary>
+    /// <summary>
+    /// Closes the connection. If no other connection is open, SQLite checkpoints the WAL into the main file and deletes
+    /// the WAL.
+    /// </summary>
     public void Dispose()
     {
         _ = Close(_connection);

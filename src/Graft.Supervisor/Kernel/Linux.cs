@@ -4,8 +4,8 @@ using System.Text;
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Raw Linux x64 system calls. They return the kernel's result, or -1 with the reason in <see cref="Error"/>. None of
-/// them allocates.
+/// Raw Linux x64 system calls, and helpers built on them. <see cref="Call"/> returns the kernel's result, or -1 with
+/// the reason in <see cref="Error"/>, and doesn't allocate.
 /// </summary>
 internal static unsafe partial class Linux
 {

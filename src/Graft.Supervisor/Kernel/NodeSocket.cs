@@ -157,7 +157,10 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     internal void Log(LogLevel level, string line) =>
         SendBody(SupervisorMessage.Log, (ulong)level, Encoding.UTF8.GetBytes(line));
 
-    /// <summary>Sends the exit code of a <c>graft exec</c> command. Returns false if the send buffer is full.</summary>
+    /// <summary>
+    /// Sends the exit code of a <c>graft exec</c> command to a node of an older version, which passed no connection.
+    /// Returns false if the send buffer is full.
+    /// </summary>
     internal bool TrySendExecuted(int client, int exitCode)
     {
         Span<byte> body = stackalloc byte[4];
@@ -165,7 +168,9 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         return SendBody(SupervisorMessage.Executed, (ulong)client, body);
     }
 
-    /// <summary>Sends a finding. Returns false if the send buffer is full.</summary>
+    /// <summary>
+    /// Reports an outside writer or an unreplicated file to the node. Returns false if the send buffer is full.
+    /// </summary>
     internal bool TrySendFound(Finding finding, string text) =>
         SendBody(SupervisorMessage.Found, (ulong)finding, Encoding.UTF8.GetBytes(text));
 

@@ -1,7 +1,8 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The range of descriptor numbers that the application gets when opening a database file for writing.
+/// The range of descriptor numbers that the application normally gets when opening a database's main file or WAL for
+/// reading and writing.
 /// </summary>
 /// <remarks>
 /// A seccomp filter sees only a descriptor's number. Intercepting every write would slow down sockets and other files,

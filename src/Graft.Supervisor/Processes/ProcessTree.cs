@@ -37,7 +37,9 @@ internal sealed class ProcessTree
         return count;
     }
 
-    /// <summary>Kills all descendants, including any that they start in the meantime.</summary>
+    /// <summary>
+    /// Kills all descendants, including any that they start in the meantime. Gives up after two seconds.
+    /// </summary>
     internal static void End()
     {
         long deadline = Stopwatch.GetTimestamp() + (2 * Stopwatch.Frequency);

@@ -25,7 +25,8 @@ internal sealed unsafe class RunMark
     private static ReadOnlySpan<byte> LineOfLimits => "Max resident set"u8;
 
     /// <summary>
-    /// Marks this process and all future descendants. Returns false if an administrator has already set RLIMIT_RSS.
+    /// Marks this process and all future descendants. Returns false if that isn't permitted, because an administrator
+    /// has set a lower hard limit for RLIMIT_RSS.
     /// </summary>
     internal bool TryApply()
     {

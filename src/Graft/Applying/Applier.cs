@@ -6,10 +6,11 @@ namespace Graft;
 /// <summary>Drives one group's state machine, independently of the group's consensus work.</summary>
 /// <remarks>
 /// A single loop serves requests one at a time, in submission order, so a slow command delays later requests but never
-/// heartbeats. After the state machine throws, nothing more is applied, and no entry is skipped unless the log contains
-/// a skip command for that entry; the remaining entries may be applied after a restart. An on-disk state machine
-/// commits after each <c>ApplyWork</c>, or leaves a small transaction open for the next one. An open transaction is
-/// always committed before any other kind of request is served.
+/// heartbeats. Only queries may run concurrently, and only if an on-disk state machine allows that. After the state
+/// machine throws, nothing more is applied until the state is rebuilt or the node restarts, and no entry is skipped
+/// unless the log contains a skip command for that entry. An on-disk state machine commits after each <c>ApplyWork</c>,
+/// or leaves a small transaction open for the next one. An open transaction is committed before any other kind of
+/// request is served, except a request to halt.
 /// </remarks>
 internal sealed partial class Applier : IThreadPoolWorkItem
 {
@@ -49,7 +50,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     internal bool HasDigest => _machine is IDigest && !Volatile.Read(ref _hasNoDigest);
 
     /// <summary>
-    /// The last entry applied by an earlier process. Digests up to this index are not computed or reported again.
+    /// The commit index at startup. An earlier process may have applied the entries up to this index, so their digests
+    /// are not computed or reported again.
     /// </summary>
     internal LogIndex ReplayedThrough { get; init; }
 

@@ -28,7 +28,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     /// <summary>The maximum number of queued reads.</summary>
     internal int ReadsMax { get; set; } = 10_000;
 
-    /// <summary>Decides when committed entries may be submitted. Use only in the group's turn.</summary>
+    /// <summary>Decides when committed entries may be submitted. Only the group's actor may use this.</summary>
     internal ApplyDelay Delay { get; } = new();
 
     /// <summary>Whether the group is stopping.</summary>

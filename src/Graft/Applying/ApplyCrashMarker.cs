@@ -22,9 +22,9 @@ namespace Graft;
 /// </code>
 /// <para>
 /// A slow entry may be interrupted repeatedly by external kills. So after two consecutive processes have died in the
-/// same entry, the next process begins with a trial period: the entry is not applied for twice the lifetime of the
-/// previous process. If the process is killed during that period, the entry is not the cause and is no longer
-/// suspected.
+/// same entry, the next process begins with a trial period: the entry is not applied for twice the time since the
+/// previous process started, up to 30 seconds. If the process is killed during that period, the entry is not the cause
+/// and is no longer suspected.
 /// </para>
 /// <para>
 /// The applier writes the file between calls to the state machine. Only <see cref="Stop"/> may be called from another

@@ -4,13 +4,16 @@ namespace Graft;
 
 /// <summary>
 /// Receives an applier's notifications. Methods are called from the apply loop, and must only record the event and
-/// return.
+/// return. <see cref="ApplierFailed"/> may also be called from a query that runs concurrently.
 /// </summary>
 internal interface IApplierHost
 {
     void Applied(ApplyWork work);
 
-    /// <summary>Called when the state machine has thrown. No further entries are applied.</summary>
+    /// <summary>
+    /// Called when the state machine has thrown, or the applier has served a request to halt or suspend. No further
+    /// entries are applied until the state is rebuilt or replaced.
+    /// </summary>
     void ApplyHalted(ApplyHaltedException reason);
 
     /// <summary>Called when the log records a node's address. An empty address removes the node's address.</summary>

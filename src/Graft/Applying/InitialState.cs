@@ -36,7 +36,7 @@ internal sealed class InitialState(IStateMachine machine)
                 Volatile.Write(ref _bytes, saved.ToArray());
             }
         }
-#pragma warning disable CA1031 // As above.
+#pragma warning disable CA1031 // Without a copy of the initial state, recovery requires a restart.
         catch (Exception exception) when (exception is not InvariantViolationException)
 #pragma warning restore CA1031
         { }

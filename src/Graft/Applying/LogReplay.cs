@@ -154,7 +154,8 @@ internal sealed class LogReplay : IAsyncDisposable
     /// An entry is missing, corrupt or from another log. All earlier entries have been applied.
     /// </exception>
     /// <exception cref="ApplyHaltedException">
-    /// The state machine threw. The nodes' state machines did too, unless they run a different version.
+    /// The state machine threw. If the entry was the cause, the nodes' state machines threw too, unless they run a
+    /// different version.
     /// </exception>
     internal async Task<bool> ApplyAsync(IReadOnlyList<StoredEntry> entries)
     {

@@ -34,7 +34,7 @@ internal sealed class DigestTally
 
     /// <summary>Compares the digests reported for an entry.</summary>
     /// <param name="entry">The entry.</param>
-    /// <param name="members">The members whose reports count.</param>
+    /// <param name="members">The configuration, which determines the expected reports and the majority.</param>
     /// <param name="self">This node.</param>
     internal DigestVerdict Evaluate(LogIndex entry, Membership members, NodeId self)
     {

@@ -4,8 +4,8 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// A log queue that does disk I/O on a dedicated thread, or inline on the submitting thread if no other work is waiting
-/// for that thread.
+/// A log queue that does disk I/O on a dedicated thread, or inline if no other work is waiting for the submitting
+/// thread.
 /// </summary>
 internal sealed class ThreadLogQueue(WriteAheadLog log, LogWriterOptions options) : ILogQueue, ILongWork
 {

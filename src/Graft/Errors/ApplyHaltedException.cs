@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// The exception that is reported when a group's state machine cannot apply an entry. This node stops applying entries
-/// and skips none.
+/// The exception that is reported when a group's state machine cannot apply an entry, or its state has diverged from
+/// the other nodes. This node stops applying entries and skips none.
 /// </summary>
 /// <remarks>
 /// An error in the command itself should be returned as a result, which is the same on every node. An exception is

@@ -3,7 +3,9 @@ using System.Text;
 namespace Graft;
 
 /// <summary>An external program's response to a command or query.</summary>
-/// <param name="Status">Zero on success; otherwise the program's exit status, or 1.</param>
+/// <param name="Status">
+/// Zero on success. For a rejection, the exit status of a run-once program, or 1 if there is no exit status.
+/// </param>
 /// <param name="Output">The program's output, or the error message if the program rejected the request.</param>
 public readonly record struct ExternalAnswer(byte Status, ReadOnlyMemory<byte> Output)
 {

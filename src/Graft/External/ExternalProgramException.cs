@@ -1,8 +1,8 @@
 namespace Graft;
 
 /// <summary>
-/// The exception that is thrown when an external state machine program violates the protocol. The program may or may
-/// not have executed the request.
+/// The exception that is thrown when an external state machine program cannot be started, exits unexpectedly, times out
+/// or violates the protocol. The program may or may not have executed the request.
 /// </summary>
 public sealed class ExternalProgramException : GraftException
 {

@@ -7,7 +7,8 @@ namespace Graft;
 /// Like any state machine, the program must be deterministic: the same commands in the same order must produce the same
 /// state and results on every node. Callers decode results with <see cref="ExternalAnswer.Read"/>. If the program
 /// cannot be started, exits unexpectedly or violates the protocol, the group halts on this node
-/// (<see cref="ApplyHaltedException"/>), because the outcome of the last request is unknown.
+/// (<see cref="ApplyHaltedException"/>), because the outcome of the last request is unknown. If that happens during a
+/// query, only the query fails, but a long-lived program then also fails the next command, which halts the group.
 /// </remarks>
 public static class ExternalStateMachine
 {

@@ -19,7 +19,8 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
 {
     internal const int Protocol = 1;
 
-    // Chunk size for restoring a snapshot, in characters or bytes. Keeps lines short enough for any language's library.
+    // Chunk size for restoring a snapshot, in bytes before encoding. Keeps lines short enough for any language's
+    // library.
     private const int ChunkMax = 256 << 10;
 
     private IProgram? _program;

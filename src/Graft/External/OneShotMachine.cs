@@ -16,8 +16,8 @@ internal sealed class OneShotMachine(IProgramHost host, ExternalOptions options)
 #pragma warning restore CA1001
 {
     /// <summary>
-    /// The maximum size of a command or query as a JSON string. Linux limits one argument to 128 KiB, and the same
-    /// limit applies on all platforms.
+    /// The maximum size in bytes of a command or query as a JSON string. Linux limits one argument to 128 KiB, and
+    /// Graft applies this maximum on all platforms.
     /// </summary>
     internal const int DataBytesMax = 120_000;
 

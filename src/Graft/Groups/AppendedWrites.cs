@@ -5,7 +5,7 @@ namespace Graft;
 /// <summary>Tracks writes that were appended to the log until their outcome is known.</summary>
 /// <remarks>
 /// A write is decided when the entry at the write's index is applied. If that entry has the write's term, the entry is
-/// this command; otherwise the command will never be applied (known bug I07; see docs/internals/museum.md).
+/// this command; otherwise the command will never be applied. This rule prevents bug I07 (docs/internals/museum.md).
 /// </remarks>
 internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMeters meters)
 {

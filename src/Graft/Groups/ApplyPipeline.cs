@@ -6,9 +6,10 @@ namespace Graft;
 
 /// <summary>Submits committed entries to the state machine and tracks the progress of applying them.</summary>
 /// <remarks>
-/// This class runs in the group's turns. The <see cref="Applier"/> runs concurrently, serves requests in the order
-/// submitted here, and reports results that arrive in later turns. No entries are submitted while a state is being
-/// opened or restored, because the resulting state may already be past those entries.
+/// This class runs in the group's turns (runs of the <see cref="GroupActor"/>). The <see cref="Applier"/> runs
+/// concurrently, serves requests in the order submitted here, and reports results that arrive in later turns. No
+/// entries are submitted while a state is being opened or restored, because the resulting state may already be past
+/// those entries.
 /// </remarks>
 internal sealed class ApplyPipeline
 {
@@ -129,7 +130,8 @@ internal sealed class ApplyPipeline
     internal bool IsBusy => WorksDone != WorksSubmitted;
 
     /// <summary>
-    /// Whether the log is verified to contain the last entry that the on-disk state had applied when opened.
+    /// False until the last entry that the on-disk state had applied when opened has been checked against the log
+    /// (<see cref="CheckOpened"/>). True if there is no such entry to check.
     /// </summary>
     internal bool IsOpenedInLog => _opened == EntryId.Zero;
 

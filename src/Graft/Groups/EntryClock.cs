@@ -15,7 +15,8 @@ internal sealed class EntryClock(
     // turn was delayed.
     private const long JumpMin = TimeSpan.TicksPerSecond / 10;
 
-    // The maximum advance of log time at the first entry after the clock was set back.
+    // The maximum elapsed time that counts for the first entry after the clock was set back. Log time advances by half
+    // of the elapsed time.
     private const long StepMax = TimeSpan.TicksPerSecond;
 
     private Instant _compareAt;

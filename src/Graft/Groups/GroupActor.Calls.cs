@@ -285,7 +285,7 @@ internal sealed partial class GroupActor
 
     /// <summary>
     /// Rewrites the group's state record in the log (<see cref="GroupRow"/>). The write wakes the log writer, which
-    /// then checks for other pending work.
+    /// then also does its other pending work, such as starting a new segment.
     /// </summary>
     internal void WriteRow() => _inbox.Post(_ => _log.WriteRow());
 
@@ -311,8 +311,8 @@ internal sealed partial class GroupActor
 
     /// <summary>Offers a member a snapshot that another node holds.</summary>
     /// <returns>
-    /// False if this node is not the leader, the member needs no snapshot, or the local log does not contain the
-    /// snapshot's last entry.
+    /// False if this node is not the leader, the member needs no snapshot, or the snapshot's last entry is not a
+    /// committed entry in the local log.
     /// </returns>
     internal Task<bool> OfferSnapshotAsync(NodeId member, SnapshotPlace held) =>
         _inbox.InvokeAsync<bool>((done, now) => done.SetResult(_core.OfferInstead(member, held.Last, held.Bytes, now)));

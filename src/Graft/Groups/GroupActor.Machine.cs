@@ -3,8 +3,10 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// <content>Handles the applier's reports. Each is queued as an input and passed to the affected components in the
-/// group's turn.</content>
+/// <content>
+/// Handles the applier's reports. Except for operator notices, each is queued as an input and passed to the affected
+/// components in the group's turn.
+/// </content>
 /// </summary>
 internal sealed partial class GroupActor : IApplierHost
 {

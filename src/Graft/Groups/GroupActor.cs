@@ -497,8 +497,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         }
     }
 
-    // A halted node keeps voting and storing the log for the benefit of the others, but cannot serve requests and
-    // therefore gives up leadership.
+    // A halted node keeps voting and storing the log for the benefit of the others, but cannot apply commands and
+    // therefore tries to transfer leadership.
     public void Halt(ApplyHaltedException reason, Instant now, bool isHolding = false)
     {
         _apply.Halt(reason, isHolding);

@@ -25,8 +25,8 @@ internal sealed class GroupAnnouncer(
     private bool _hasReplayed = core.Log.Last.Index == LogIndex.Zero;
 
     /// <summary>
-    /// Whether all entries that were in the log at startup are applied, so that the other groups are known. A witness
-    /// never learns of other groups.
+    /// Whether all entries that were in the log at startup are applied, so that the other groups are known. Always true
+    /// on a removed node, and on a witness, which never learns of other groups from the log.
     /// </summary>
     internal bool HasReplayed =>
         Volatile.Read(ref _hasReplayed) || view.Now is { IsWitness: true } or { Removed: not null };

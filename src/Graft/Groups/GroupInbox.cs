@@ -3,7 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Queues a group's inputs, from any thread, until the group's next turn. Closed when the group stops on this node.
+/// Queues a group's inputs, from any thread, until the next turn (run) of the group's actor. Closed when the group
+/// stops on this node.
 /// </summary>
 /// <param name="actor">The actor that is scheduled when an input arrives.</param>
 internal sealed class GroupInbox(Actor actor)

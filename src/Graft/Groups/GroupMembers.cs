@@ -148,7 +148,10 @@ internal sealed class GroupMembers(
         return Volatile.Read(ref _seen);
     }
 
-    /// <summary>Whether the members in a create-group command match this group's current members.</summary>
+    /// <summary>
+    /// Whether the members in a create-group command match this group's current members, with no membership change in
+    /// progress. True if the command lists no members.
+    /// </summary>
     /// <remarks>
     /// A new group starts with the members that this group has at the creating entry. A member that was removed
     /// meanwhile would count toward the new group's quorum but never join.

@@ -8,8 +8,9 @@ namespace Graft;
 /// </summary>
 internal sealed class GroupQuiescence
 {
-    // How long pings still renew the promise of a follower that has woken up, in election timeouts. The leader normally
-    // responds sooner, so an ordinary wake-up has no effect on the pongs that other groups rely on.
+    // How long pings still renew a follower's promise not to elect another leader after that follower has woken up, in
+    // election timeouts. The leader normally responds sooner, so an ordinary wake-up has no effect on the pongs that
+    // other groups rely on.
     private const double WakeUpGrace = 0.1;
 
     private readonly GroupServices _services;

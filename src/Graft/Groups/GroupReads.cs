@@ -273,7 +273,8 @@ internal sealed class GroupReads
         }
     }
 
-    // Serving a read that waited for a lost entry would make the writer believe that the state includes the write.
+    // If the awaited entry was lost in a recovery from a lost quorum, serving the read would make the writer believe
+    // that the state includes the write.
     private void ServeUnlessLost(PendingRead read, LogIndex index)
     {
         if (read.Consistency.Kind == ReadConsistencyKind.AtLeast && IndexGap.Holds(_skipped, index))

@@ -41,7 +41,7 @@ internal sealed record GroupServices
 
     internal EntryLoads Loads { get; } = new();
 
-    /// <summary>Counts the entries that all groups have in memory.</summary>
+    /// <summary>Tracks the total size of the entries that all groups have in memory.</summary>
     internal required EntryMemory Memory { get; init; }
 
     /// <summary>The queue for computing state digests, which may occupy a thread for a long time.</summary>

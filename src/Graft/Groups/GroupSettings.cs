@@ -20,7 +20,8 @@ internal sealed record GroupSettings
     internal int CommandBytesMax { get; init; } = 1 << 20;
 
     /// <summary>
-    /// The maximum size of one batch for the state machine, in bytes. A single larger command is still applied.
+    /// The size in bytes at which a batch of in-memory entries for the state machine is full. The batch's last entry
+    /// may exceed this size.
     /// </summary>
     internal int ApplyBytesMax { get; init; } = 1 << 20;
 
@@ -42,8 +43,8 @@ internal sealed record GroupSettings
     internal TimeSpan ClockBound { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long a call waits for a leader when none can be elected. With the maximum value, the call waits until the
-    /// caller's deadline.
+    /// How long the group must be without a leader before calls are rejected, if none can be elected. With the maximum
+    /// value, a call waits until the caller's deadline.
     /// </summary>
     internal TimeSpan OutageTimeout { get; init; } = TimeSpan.MaxValue;
 

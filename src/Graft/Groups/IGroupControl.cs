@@ -9,7 +9,8 @@ namespace Graft;
 internal interface IGroupControl
 {
     /// <summary>
-    /// Halts applying on this node. Callers waiting for entries to be applied fail, and leadership is transferred.
+    /// Halts applying on this node. Callers waiting for entries to be applied fail, and a leader tries to transfer
+    /// leadership.
     /// </summary>
     /// <param name="reason">The reason.</param>
     /// <param name="now">The turn's time.</param>

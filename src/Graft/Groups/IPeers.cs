@@ -27,8 +27,8 @@ internal interface IPeers
     Instant HeardAt(NodeId node);
 
     /// <summary>
-    /// Returns the latest time at which a node is known to have heard from this one, which is the send time of the last
-    /// message that the node acknowledged.
+    /// Returns the latest time at which a node is known to have heard from this one, which is the send time of a recent
+    /// ping that the node acknowledged.
     /// </summary>
     Instant HasHeardUsAt(NodeId node) => HeardAt(node);
 

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Transfers leadership away when this node is unfit to lead: the state machine has halted, is delaying a suspected
-/// entry or lacks disk space, or the wall clock is ahead of the other voters' clocks.
+/// Transfers leadership away when this node is unfit to lead: the state machine has halted, an entry suspected of
+/// crashing the process is being delayed, disk space is low, or the wall clock is ahead of the other voters' clocks.
 /// </summary>
 /// <remarks>
 /// An unfit node remains leader while no other node can take over, and retries the transfer later. The node can still
@@ -36,13 +36,16 @@ internal sealed class LeadershipDeferral(
     private bool _isAhead;
     private bool _isReported;
 
-    /// <summary>The time of this node's last attempt to transfer leadership.</summary>
+    /// <summary>The time of the last attempt by <see cref="HandOver"/> to transfer leadership.</summary>
     private Instant _deferredAt = Instant.DistantPast;
 
     /// <summary>When a halted leader may next try to transfer leadership to a voter that isn't halted.</summary>
     private Instant _retryAt = Instant.DistantPast;
 
-    /// <summary>The time of the next check of this leader's fitness. Never while the node is not the leader.</summary>
+    /// <summary>
+    /// The time of the next check of this leader's fitness, or <see cref="Instant.Never"/> if this node is not the
+    /// leader or no check is scheduled.
+    /// </summary>
     internal Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>Schedules an immediate check, because an event has made this node unfit.</summary>

@@ -78,7 +78,10 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <summary>Reads entries from disk.</summary>
     internal LogReader Reader { get; }
 
-    /// <summary>Whether commands are rejected for lack of disk space.</summary>
+    /// <summary>
+    /// Whether disk space is low or exhausted, so that commands are rejected. Commands that free space are still
+    /// accepted unless <see cref="LacksSpace"/> is true.
+    /// </summary>
     internal bool IsDiskFull => Volatile.Read(ref _isFull) || Volatile.Read(ref _isLowOnSpace);
 
     /// <summary>Whether the log has run out of space for this group's entries.</summary>
@@ -94,7 +97,8 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     internal long BytesInMemory => _tail.Bytes;
 
     /// <summary>
-    /// Whether the core has entries whose payloads aren't encoded yet, because this node has just become leader.
+    /// Whether the core has entries whose payloads aren't encoded yet, for example because this node has just become
+    /// leader.
     /// </summary>
     internal bool LacksOwnEntries => _tail.End < _core.Log.Last.Index;
 

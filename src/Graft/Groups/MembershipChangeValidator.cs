@@ -6,7 +6,7 @@ namespace Graft;
 
 /// <summary>
 /// Validates a membership change and predicts the result. The actual change runs the same checks, so a plan that is not
-/// refused can be executed.
+/// refused can be executed unless the group changes meanwhile.
 /// </summary>
 /// <param name="view">The current members, as the leader sees them.</param>
 /// <param name="request">The requested change.</param>

@@ -83,8 +83,8 @@ internal sealed class MessageSender(
         }
     }
 
-    // The log's suffix may have been replaced during the read, so send only the entries that match the message (known
-    // bugs of group D; see docs/internals/museum.md).
+    // The log's suffix may have been replaced during the read, so send only the entries that match the message (see
+    // section D of the bug catalog that docs/internals/museum.md describes).
     private void SendWith(in Message order, ReadOnlySpan<StoredEntry> entries, Instant now)
     {
         int count = 0;

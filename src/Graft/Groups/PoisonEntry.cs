@@ -212,7 +212,9 @@ internal sealed class PoisonEntry
         return others;
     }
 
-    /// <summary>Called when the state has been restored from another node's snapshot.</summary>
+    /// <summary>
+    /// Called when a snapshot has been restored. Resumes applying if the snapshot covers the held-back entry.
+    /// </summary>
     internal void OnRestored(EntryId snapshot)
     {
         if (_apply.IsHolding && snapshot.Index >= _heldBack.Index)
@@ -236,7 +238,8 @@ internal sealed class PoisonEntry
 
     /// <summary>
     /// Returns whether the other nodes' applied indexes are known, and starts a query if not. The indexes matter
-    /// because skipping would undo the entry on any node that has already applied it.
+    /// because skipping would undo the entry on any node that has already applied it. Returns true without a query if
+    /// the entry is held back after repeated crashes.
     /// </summary>
     internal bool IsReadyToSkip()
     {

@@ -6,8 +6,8 @@ namespace Graft;
 /// <remarks>
 /// A quiesced group has no timer and sends no heartbeats. Instead, this monitor checks once per ping interval whether
 /// each peer is alive, has been silent for an election timeout, has restarted with a new incarnation, or has come back
-/// after an absence. Each of the last three wakes every group that relies on the peer. While no group is quiesced, the
-/// monitor has no timer either.
+/// after an absence. Silence wakes the groups that need the peer to be alive, a return wakes those that quiesced
+/// without the peer, and a restart wakes both. While no group is quiesced, the monitor has no timer either.
 /// </remarks>
 internal sealed class QuiescedPeerMonitor : Actor, IDeadline
 {
@@ -85,8 +85,8 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
     }
 
     /// <summary>
-    /// Registers that a leader's pings don't renew a follower's promise from the given time on, until the follower
-    /// calls <see cref="ResumePromise"/>.
+    /// Registers that, from the given time on, a leader's pings don't renew a follower's promise not to elect another
+    /// leader, until the follower calls <see cref="ResumePromise"/>.
     /// </summary>
     internal void WithholdPromise(GroupQuiescence follower, NodeId leader, Instant from)
     {
@@ -106,8 +106,8 @@ internal sealed class QuiescedPeerMonitor : Actor, IDeadline
     }
 
     /// <summary>
-    /// Whether a ping from a peer now renews this node's promise in every group in which the peer may be a quiesced
-    /// leader. Thread-safe.
+    /// Whether a ping from a peer now renews this node's promise not to elect another leader, in every group in which
+    /// the peer may be a quiesced leader. Thread-safe.
     /// </summary>
     internal bool RenewsPromises(NodeId peer)
     {

@@ -126,7 +126,9 @@ internal sealed class Snapshotter
         }
     }
 
-    /// <summary>Takes the snapshot that ends a recovery gap, once that is possible.</summary>
+    /// <summary>
+    /// Takes the snapshot that ends the index gap after a recovery (<see cref="RecoveryGap"/>), once that is possible.
+    /// </summary>
     internal void ConsiderGap(Instant now)
     {
         if (!IsInProgress && _log.Failure is null && _gap.IsDue(now))
@@ -195,8 +197,8 @@ internal sealed class Snapshotter
         _apply.Reach(captured.Position);
         if (captured.GapEnd is { } gapEnd)
         {
-            // Move the configuration's index to the end of the gap too, so that plans that refer to a lost
-            // configuration become stale.
+            // Move the configuration's index to the end of the recovery's index gap too, so that membership plans that
+            // refer to a lost configuration become stale.
             Save(new Snapshot(new EntryId(_core.Log.Last.Term, gapEnd), _core.Membership, gapEnd), captured);
             return;
         }
@@ -421,7 +423,7 @@ internal sealed class Snapshotter
     /// <summary>Cancels the expectation of a snapshot.</summary>
     internal void ExpectNone() => Expected = null;
 
-    /// <summary>Handles a failed snapshot fetch. The snapshot is then requested from another node.</summary>
+    /// <summary>Handles a failed snapshot fetch. The fetch is retried later, possibly from another node.</summary>
     internal void OnFetchFailed(EntryId last, Instant now)
     {
         Expected = Expected?.Last == last ? null : Expected;

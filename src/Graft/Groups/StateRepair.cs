@@ -90,10 +90,12 @@ internal sealed class StateRepair
         );
 
     /// <summary>
-    /// Returns the newest snapshot if it ends after the given entry. Otherwise starts taking a new snapshot, and the
-    /// caller must retry.
+    /// Returns the newest snapshot if it ends after the given entry. Otherwise returns zeros and, if the state is past
+    /// that entry, starts taking a new snapshot. The caller must then retry.
     /// </summary>
-    /// <exception cref="RejectedException">This node has no such snapshot and cannot take one.</exception>
+    /// <exception cref="RejectedException">
+    /// This node is a witness, has a diverged state, or has halted without an intact state past the given entry.
+    /// </exception>
     internal Task<SnapshotPlace> RenewSnapshotAsync(LogIndex beyond) =>
         _inbox.InvokeAsync<SnapshotPlace>(
             (done, _) =>
@@ -134,7 +136,8 @@ internal sealed class StateRepair
         );
 
     /// <summary>
-    /// Returns the requested snapshot if still available, otherwise the newest snapshot, or zeros if there is none.
+    /// Returns the requested snapshot if still available, otherwise the newest snapshot, or zeros if there is none that
+    /// may be served.
     /// </summary>
     internal Task<SnapshotPlace> FindSnapshotAsync(SnapshotPlace wanted) =>
         _inbox.InvokeAsync<SnapshotPlace>(

@@ -469,9 +469,9 @@ internal sealed class WriteProposer
         _held.Clear();
     }
 
-    /// <summary>Fails all writes.</summary>
+    /// <summary>Fails all writes, except those that are being forwarded.</summary>
     /// <param name="appended">Creates the error for writes that were appended to the log.</param>
-    /// <param name="other">Creates the error for the other writes, which never left this node.</param>
+    /// <param name="other">Creates the error for the other writes, which this node has not appended.</param>
     internal void EndAll(Func<PendingWrite, Exception> appended, Func<PendingWrite, Exception> other)
     {
         Appended.EndAll(appended);

@@ -15,7 +15,7 @@ internal sealed class SecretGuard : INodeGuard
 
     /// <param name="path">The path of the secret file.</param>
     /// <exception cref="ArgumentException">
-    /// The file cannot be read, or contains no secret that is long enough.
+    /// The file cannot be read, contains no secret, or contains a secret that is too short.
     /// </exception>
     internal SecretGuard(string path)
     {

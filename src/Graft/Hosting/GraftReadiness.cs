@@ -37,7 +37,7 @@ public sealed class GraftReadiness : IHealthCheck
                 continue;
             }
 
-            // Make the wait cancelable: a group whose turn never runs would otherwise hang the check.
+            // Make the wait cancelable: a group whose actor never gets to run would otherwise hang the check.
             NodeStatus status = await node.StatusAsync().WaitAsync(cancellationToken);
             reason ??= status.IsReady ? null : status.Explain();
             foreach (GroupStatus group in status.Groups)

@@ -12,7 +12,7 @@ namespace Graft;
 /// </remarks>
 internal static class GraftSection
 {
-    // NodeOptions.Found is not configurable: a node bootstraps a cluster if and only if Join is empty.
+    // NodeOptions.Found is not configurable: it is true if and only if Join is empty.
     private static readonly Option[] Options =
     [
         Text(nameof(NodeOptions.DataDirectory), static (options, value) => options.Node.DataDirectory = value),

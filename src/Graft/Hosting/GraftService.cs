@@ -167,9 +167,9 @@ internal sealed partial class GraftService(
                 or FoundingRefusedException;
 
     // Stop the host only after startup has completed. Otherwise the other services would see a canceled startup, and
-    // most of them throw. Calls to the node are not rejected any earlier either: a background service that lets the
-    // rejection escape stops the host, and a web server whose startup is canceled that way kills the process with a
-    // signal instead of the exit code.
+    // most of them throw. Calls to the node are not rejected any earlier either, unless RefusalDelay expires: a
+    // background service that lets the rejection escape stops the host, and a web server whose startup is canceled that
+    // way kills the process with a signal instead of the exit code.
     private void EndHost(Exception? error = null)
     {
         Environment.ExitCode = 1;

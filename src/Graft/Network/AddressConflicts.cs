@@ -13,9 +13,9 @@ namespace Graft;
 internal sealed class AddressConflicts(TimeProvider time)
 {
     /// <summary>
-    /// How long another cluster's claim to this node's address is remembered. A member retries an unreachable peer
-    /// within 5.5 seconds (<see cref="FoundingWatch.WaitOf"/>), so this much silence means that the retries have
-    /// stopped.
+    /// How long another cluster's claim to this node's address is remembered. By default, a member retries an
+    /// unreachable peer within 5.5 seconds (<see cref="FoundingWatch.WaitOf"/>), so this much silence means that the
+    /// retries have stopped.
     /// </summary>
     internal static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(30);
 

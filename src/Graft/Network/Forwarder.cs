@@ -6,9 +6,9 @@ namespace Graft;
 
 /// <summary>Forwards writes to the leader and reports their outcome.</summary>
 /// <remarks>
-/// A write may be resent only if no earlier attempt can have been received, or if a session sequence number guarantees
-/// at-most-once execution (docs/internals/museum.md, I01). The caller's own session is used if there is one; otherwise
-/// the write gets a sequence number from this node's session.
+/// A write may be resent only if no earlier attempt can have taken effect, or if a session sequence number guarantees
+/// at-most-once execution (docs/internals/museum.md, bug I01). The caller's own session is used if there is one;
+/// otherwise an application command gets a sequence number from this node's session.
 /// </remarks>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="self">This node.</param>
@@ -334,7 +334,8 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
     }
 
     // A deposed leader that is partitioned holds a write until the deadline. So cancel the call as soon as we learn of
-    // a new leader, and retry there.
+    // a new leader, and retry there. A caller whose write cannot safely be resent passes a token that is never
+    // canceled.
     private async ValueTask<WriteAttempt> SendAsync(
         GroupId group,
         NodeId leader,

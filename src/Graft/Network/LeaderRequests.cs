@@ -331,7 +331,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     // leader start over.
     private static async Task AnnounceAsync(GroupActor group, NodeId node, string address, TimeSpan left)
     {
-        // Use Reign rather than LeadershipToken, which a newly elected leader doesn't have yet.
+        // Use Reign, which is canceled on a leader change, rather than LeadershipToken, which a newly elected leader
+        // doesn't have yet.
         CancellationToken leadership = group.Reign;
         leadership = group.View.Role == Role.Leader ? leadership : new CancellationToken(canceled: true);
         try

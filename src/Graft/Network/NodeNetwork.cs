@@ -82,8 +82,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     }
 
     /// <summary>
-    /// Completes when the reachable voters have checked this node's directory for staleness. Until then the node sends
-    /// no votes or acknowledgements.
+    /// Completes when the reachable voters have checked this node's directory for staleness, or after one election
+    /// timeout. Until then the node sends no votes or acknowledgements.
     /// </summary>
     internal Task HandshakesDoneAsync() => _startupGate.Ended;
 

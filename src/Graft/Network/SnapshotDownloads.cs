@@ -7,9 +7,9 @@ namespace Graft;
 /// <remarks>
 /// There are two kinds. A leader offers a snapshot to a node whose log is behind, and a node whose state has diverged
 /// or is stuck at an entry fetches another member's state. An offered snapshot ends after everything that the node has,
-/// and so also repairs the state and takes priority. A download that is displaced by another is reported to the group
-/// as failed, and the group retries. Only the core's own <see cref="Abandon"/> is not reported, because the core
-/// expects no response.
+/// and so also repairs the state and takes priority. A state fetch that is displaced by another download is reported to
+/// the group as failed, and the group retries. The cancellation of an offered download is not reported, because the
+/// core has abandoned the download (<see cref="Abandon"/>) and expects no response.
 /// </remarks>
 /// <param name="runtime">The node.</param>
 /// <param name="fetcher">Transfers the bytes.</param>
@@ -22,7 +22,7 @@ internal sealed class SnapshotDownloads(
     Func<NodeId, NodeAddress?> address
 )
 {
-    // The pause between attempts to fetch a state. The holder needs at least this long to take a snapshot.
+    // The pause between attempts to fetch a state, which gives the holder time to take a snapshot.
     private static readonly TimeSpan StatePause = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();

@@ -36,7 +36,10 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
         }
     }
 
-    /// <summary>Queries every member that has a state.</summary>
+    /// <summary>
+    /// Finds the nodes that hold a snapshot by querying the leader and the other members that have a state, except
+    /// those that recently failed to deliver.
+    /// </summary>
     /// <param name="group">The group.</param>
     /// <param name="offered">The snapshot that the leader offers.</param>
     /// <param name="leader">The leader.</param>
@@ -93,7 +96,8 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
 
     /// <summary>Requests a snapshot that ends after the given entry from a member.</summary>
     /// <returns>
-    /// The member's newest snapshot, zeros while a snapshot is being taken, or null if the member doesn't respond.
+    /// The member's newest snapshot, zeros while the member has no such snapshot yet, or null if the member doesn't
+    /// respond or rejects the request.
     /// </returns>
     internal Task<SnapshotPlace?> RenewAsync(GroupId group, NodeId node, LogIndex beyond) =>
         QueryAsync(

@@ -89,8 +89,8 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
     }
 
     /// <summary>
-    /// Blocks all further messages, because a node has reported that this directory is stale or because this node is
-    /// stopping.
+    /// Discards the held messages and prevents the gate from opening, because a node has reported that this directory
+    /// is stale or because this node is stopping. A gate that is already open stays open.
     /// </summary>
     internal void Close()
     {

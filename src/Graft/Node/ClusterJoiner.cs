@@ -15,8 +15,8 @@ internal sealed class ClusterJoiner(
     NodeOptions options
 )
 {
-    // Also true if an earlier start created the directory without completing the bootstrap (the process died, or the
-    // port was in use), so that this start completes the bootstrap.
+    // Whether this start bootstraps the cluster. Also true if an earlier start created the directory without completing
+    // the bootstrap (the process died, or the port was in use), so that this start completes the bootstrap.
     private readonly bool _isBootstrapping = options.Found && runtime.MayBootstrap;
 
     /// <summary>How the node entered the cluster.</summary>

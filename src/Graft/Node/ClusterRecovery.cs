@@ -58,7 +58,8 @@ public static class ClusterRecovery
     /// <param name="disk">The node's data directory.</param>
     /// <param name="others">
     /// The other survivors of these groups, as returned by <see cref="Inspect"/>. They rejoin with their existing data
-    /// after a call to <see cref="Follow"/>. Any node that is not listed must be wiped.
+    /// after a call to <see cref="Follow"/>. Any node that is not listed must be wiped, as must a listed node that is
+    /// more complete than this one (see <see cref="RecoveryOptions.AcceptsLoss"/>).
     /// </param>
     /// <param name="options">Specifies the groups to recover and whether data loss is accepted.</param>
     /// <returns>The node's new state in each recovered group.</returns>
@@ -70,8 +71,8 @@ public static class ClusterRecovery
     /// The directory is locked by another process, or was written by a newer version.
     /// </exception>
     /// <exception cref="StorageFailedException">
-    /// The disk failed. Either all groups were recovered or none; call <see cref="Inspect"/> to see whether they are in
-    /// a new epoch.
+    /// The disk failed. Either all groups were recovered or none, unless there were too many for one log batch; call
+    /// <see cref="Inspect"/> to see whether they are in a new epoch.
     /// </exception>
     /// <exception cref="SnapshotException">
     /// A group's newest snapshot belongs to another cluster or was written by a newer version. No group was recovered.

@@ -21,7 +21,9 @@ internal static class DefaultName
     /// <param name="disk">The data directory.</param>
     /// <param name="node">The node's ID.</param>
     /// <param name="assign">Whether to give the node a default name from now on.</param>
-    /// <exception cref="DiskException">The marker file could not be created or found.</exception>
+    /// <exception cref="DiskException">
+    /// The marker file could not be created, or its existence could not be checked.
+    /// </exception>
     internal static string? Resolve(IDisk disk, NodeId node, bool assign)
     {
         if (assign)

@@ -188,7 +188,8 @@ public sealed class GraftGroup
     ) => _leaderRequests.Writes.WriteAsync(_actor, command, options, caller: null, hops: 0, cancellation);
 
     /// <summary>
-    /// Replicates a command without validation, because the caller knows that the state machines can read the command.
+    /// Replicates a command without validating it first, because the caller knows that the state machines can read the
+    /// command. If this node is not the leader, the command may still be validated later.
     /// </summary>
     internal ValueTask<WriteResult> WriteCheckedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         _actor.WriteAsync(WriteForm.Command, command, default, cancellation);
@@ -376,7 +377,7 @@ public sealed class GraftGroup
     /// </summary>
     /// <remarks>
     /// Committed entries are the same on every node, except that a witness stores them without payloads. The log is
-    /// read outside the group's turns.
+    /// read outside the group's actor, so reading does not block the group.
     /// </remarks>
     /// <param name="first">The index of the first entry. Must be positive.</param>
     /// <param name="bytesMax">

@@ -184,8 +184,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     public GraftGroup Group() => Group(DefaultGroup);
 
     /// <summary>
-    /// Reauthorizes all connections with <see cref="NodeSeams.Guard"/>, and closes those that the guard no longer
-    /// accepts. Waits for their work in progress.
+    /// Reauthorizes all inbound connections with <see cref="NodeSeams.Guard"/>, and closes those that the guard no
+    /// longer accepts. After this method returns, no further messages from the closed connections are delivered.
     /// </summary>
     public void JudgeAgain() => _network.Endpoint.JudgeAgain();
 
@@ -470,7 +470,7 @@ public sealed partial class GraftNode : IAsyncDisposable
 
     private GraftGroup Handle(GroupActor group) => new(group, _leaderRequests, _runtime.Clock.Time);
 
-    // Runs in the turn of the group that the node was removed from.
+    // Called by the actor of the group that the node was removed from.
     private void OnRemoved(Removal removal)
     {
         bool hasLeftAllGroups = _removals.Add(removal);

@@ -49,7 +49,9 @@ internal sealed class GroupJoins
 
     private NodeId Self => _runtime.Identity.Node;
 
-    /// <summary>Joins groups at startup. The start fails if any of them cannot be joined.</summary>
+    /// <summary>
+    /// Joins groups at startup. The start fails if any of them cannot be joined, unless that group was deleted.
+    /// </summary>
     /// <exception cref="IOException">A group cannot be joined, or the node was stopped meanwhile.</exception>
     internal async Task JoinAsync(IEnumerable<GroupActor> groups, CancellationToken cancellation)
     {
@@ -68,7 +70,9 @@ internal sealed class GroupJoins
         }
     }
 
-    /// <summary>Joins a group that an earlier start didn't get to, retrying until the node is a member.</summary>
+    /// <summary>
+    /// Joins a group that an earlier start didn't get to, retrying until the node is a member or the group is deleted.
+    /// </summary>
     internal async Task JoinLateAsync(GroupActor group)
     {
         while (!_runtime.IsDeleted(group.Id))

@@ -79,7 +79,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         await groupOf(GraftNode.DefaultGroup)
             .WaitAsync(ReadConsistency.AtLeast(deleted.Index), LeftUntil(deadline), cancellation);
 
-        // The group is stopped in a separate turn, which follows immediately.
+        // The group is stopped by a separate work item, which follows immediately.
         while (!runtime.IsDeleted(id))
         {
             await Task.Delay(TimeSpan.FromMilliseconds(1), runtime.Clock.Time, cancellation);
@@ -98,7 +98,8 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
     }
 
     /// <summary>
-    /// Creates a group that is configured on the bootstrapping node, retrying until the group exists.
+    /// Creates a configured group when the bootstrapping node starts again, retrying until the group exists or turns
+    /// out to have been deleted.
     /// </summary>
     internal async Task CreateLateAsync(GroupActor group, CancellationToken stopping)
     {

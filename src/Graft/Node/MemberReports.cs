@@ -15,7 +15,7 @@ internal sealed class MemberReports
 
     /// <param name="runtime">The node's groups.</param>
     /// <param name="network">The node's network layer.</param>
-    /// <param name="options">Provides the node's name.</param>
+    /// <param name="options">The node's options. Currently unused.</param>
     /// <param name="transport">Provides the node's certificate.</param>
     /// <param name="vitals">The application's health report for this node, or null to use the default.</param>
     internal MemberReports(

@@ -17,7 +17,8 @@ internal sealed class NodeMaintenance(
 )
 {
     /// <summary>
-    /// The interval between maintenance rounds. A node that was removed while offline has no other work anyway.
+    /// The interval between maintenance rounds, which also poll for this node's removal. The polling delays nothing,
+    /// because a node that was removed while offline has no other work.
     /// </summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 

@@ -6,8 +6,8 @@ namespace Graft;
 
 /// <summary>Options for starting a node. An out-of-range value fails the start before anything is written.</summary>
 /// <remarks>
-/// Every node option and default is declared here, and is checked by <see cref="Validate"/>. <see cref="GraftOptions"/>
-/// and the server's options forward their values to an instance of this class.
+/// Every node option and default is declared here, and <see cref="Validate"/> checks the values.
+/// <see cref="GraftOptions"/> and the server's options forward their values to an instance of this class.
 /// </remarks>
 public sealed class NodeOptions
 {
@@ -228,7 +228,10 @@ public sealed class NodeOptions
         return copy;
     }
 
-    /// <summary>Validates all options, as starting a node does.</summary>
+    /// <summary>
+    /// Validates the options, as starting a node does. The ranges of <see cref="SegmentBytes"/> and
+    /// <see cref="LogCacheBytes"/> are checked only when the log is opened.
+    /// </summary>
     /// <param name="hasDisk">
     /// Whether <see cref="NodeSeams.Disk"/> is supplied, in which case <see cref="DataDirectory"/> is not required.
     /// </param>

@@ -16,9 +16,10 @@ public enum NodeOrigin
     Joined,
 
     /// <summary>
-    /// The data directory belonged to the cluster, but a member reports that the node has since been removed
-    /// (<see cref="GraftNode.Removed"/>). The node is idle. Returning as a new member requires an empty directory and
-    /// <see cref="NodeOptions.Join"/>. To return as the same member, the node must be added again by a current member.
+    /// The data directory belonged to the cluster, but a member or the directory itself reports that the node has since
+    /// been removed (<see cref="GraftNode.Removed"/>). The node is idle. Returning as a new member requires an empty
+    /// directory and <see cref="NodeOptions.Join"/>. To return as the same member, the node must be added again by a
+    /// current member.
     /// </summary>
     Removed,
 }

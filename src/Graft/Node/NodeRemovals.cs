@@ -16,8 +16,8 @@ internal sealed class NodeRemovals(NodeRuntime runtime, IDisk disk)
     private NodeId Self => runtime.Identity.Node;
 
     /// <summary>
-    /// Records a removal. Called in that group's turn, possibly for several groups concurrently, so the groups' views
-    /// may be one turn out of date.
+    /// Records a removal. Called by the actor of the group that reports it, possibly for several groups concurrently,
+    /// so each group's view may lack that actor's latest changes.
     /// </summary>
     /// <returns>Whether the node is no longer a member of any group.</returns>
     internal bool Add(Removal removal)

@@ -11,7 +11,7 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The node's log doesn't record a removal, because a removed node is not sent the new configuration. The node that
+/// The node's log may not record a removal, because the leader stops replicating to a removed node. The node that
 /// reported the removal may also be gone by the next start. The file is only a hint: if the file is unreadable, the
 /// node queries the others again.
 /// </para>

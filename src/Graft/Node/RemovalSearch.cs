@@ -166,8 +166,8 @@ internal sealed class RemovalSearch(
     }
 
     /// <summary>
-    /// Whether one node's view of the membership conclusively shows if another node is a member, regardless of that
-    /// node's own log.
+    /// Whether a responder's view of the membership conclusively shows if <paramref name="node"/> is a member.
+    /// <paramref name="own"/> is the latest configuration in the log of <paramref name="node"/>.
     /// </summary>
     /// <remarks>
     /// A log that doesn't list the node may simply not have reached the entry that added the node, and the same holds

@@ -8,7 +8,10 @@ namespace Graft;
 /// <param name="Group">The group.</param>
 /// <param name="Epoch">The recovery epoch of the node's configuration.</param>
 /// <param name="Term">The highest term that the node has seen.</param>
-/// <param name="Last">The node's last entry, whether or not it is committed.</param>
+/// <param name="Last">
+/// The node's last entry, whether or not it is committed. A marker entry that <see cref="ClusterRecovery.Follow"/>
+/// appended doesn't count.
+/// </param>
 /// <param name="Commit">
 /// The index up to which the node knows entries to be committed. Later entries may be committed too.
 /// </param>

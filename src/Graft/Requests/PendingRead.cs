@@ -49,7 +49,9 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         init => _query = value ?? _query;
     }
 
-    /// <summary>An optional callback that accesses the state machine in the applier's turn.</summary>
+    /// <summary>
+    /// An optional callback that accesses the state machine directly, while no command is being applied.
+    /// </summary>
     internal Action<IStateMachine>? Visit { get; init; }
 
     internal Instant Deadline { get; private set; }

@@ -20,7 +20,7 @@ internal sealed class GroupCatalog(bool mayLack)
     // Kept because a member that hasn't applied the deletion yet keeps sending messages for the group.
     private readonly SortedSet<GroupId> _deleted = [];
 
-    // Groups that were started here as presumed lost, before anything was known about them.
+    // Groups that were started on this node before Settle, and so were presumed to be missing from the corrupt log.
     private readonly SortedSet<GroupId> _doubted = [];
 
     // Groups that the corrupt log may have contained.

@@ -25,7 +25,7 @@ internal sealed partial class NodeRuntime
         }
     }
 
-    // Application code must never run inside a group's turn.
+    // Post the callback as a separate work item, because application code must never run inside a group's actor.
     private void Alarm(GroupAlarm alarm, Exception? exception = null)
     {
         Events?.Alarmed(alarm.Kind, alarm.Message, exception);

@@ -12,7 +12,7 @@ internal sealed partial class NodeRuntime
     /// <summary>The total size of the entries that the groups currently hold in memory.</summary>
     internal long EntryMemoryBytes => _services?.Memory.Bytes ?? 0;
 
-    // Schedules every group, so that each releases as much memory as possible at the end of the turn.
+    // Schedules every group's actor, so that each releases as much memory as possible at the end of its next run.
     private void ScheduleAllGroups() => Array.ForEach(AllGroups(), static group => group.Schedule());
 
     /// <summary>
@@ -35,7 +35,9 @@ internal sealed partial class NodeRuntime
     /// <summary>
     /// Finds or creates a group. A group that this node doesn't know yet starts empty and catches up from the leader.
     /// </summary>
-    /// <returns>Null if this application has no such group.</returns>
+    /// <returns>
+    /// Null if this application has no such group, the group was deleted, or the runtime has not started.
+    /// </returns>
     internal GroupActor? FindOrCreate(GroupId id)
     {
         if (Find(id) is { } there || _services is null || IsDeleted(id))
@@ -62,9 +64,9 @@ internal sealed partial class NodeRuntime
 
     /// <summary>Returns the group that a peer's message is addressed to.</summary>
     /// <returns>
-    /// Null if this application has no such group. Also null for an unknown group while the default group's log is
-    /// still being replayed. The replay may show that the group was deleted, and a former member that re-created the
-    /// group would vote as if it had never acknowledged anything.
+    /// Null if this application has no such group, or the group was deleted. Also null for an unknown group while the
+    /// default group's log is still being replayed. The replay may show that the group was deleted, and a former member
+    /// that re-created the group would vote as if it had never acknowledged anything.
     /// </returns>
     internal GroupActor? FindForPeer(GroupId id) =>
         Find(id) is { View.Membership.Members.IsEmpty: false } known ? known
@@ -91,7 +93,7 @@ internal sealed partial class NodeRuntime
         // Only a full voter bootstraps the group. The other initial members wait for the leader to contact them.
         if (own is null or { IsVoter: true, IsWitness: false })
         {
-            // Use a separate turn, because the application creates a state machine.
+            // Use a separate work item, because this calls the application's state machine factory.
             Scheduler.Post(new Ending(() => BootstrapCreated(id, own is null ? null : members, isLeading)));
         }
     }

@@ -13,8 +13,8 @@ internal sealed partial class NodeRuntime
 
     /// <summary>
     /// Determines which groups a corrupt log may have contained, as soon as the default group has a leader, and records
-    /// the result in the log. Until then, every group that starts here is presumed lost. Completes immediately if no
-    /// group can be missing.
+    /// the result in the log. Until then, every group that starts here is presumed to have lost its entries. Completes
+    /// immediately if no group can be missing.
     /// </summary>
     /// <param name="queryMembers">
     /// Queries members of the default group for the list of groups, and returns null if none responds. Used by a
@@ -105,7 +105,7 @@ internal sealed partial class NodeRuntime
             group.DisproveLoss();
             if (members?.Find(Identity.Node) is { IsVoter: true, IsWitness: false })
             {
-                // The earlier attempt to bootstrap was rejected while the group was presumed lost.
+                // The earlier attempt to bootstrap was rejected while the group was presumed to have lost its entries.
                 group.Bootstrap(members, isFirst: false);
             }
         }

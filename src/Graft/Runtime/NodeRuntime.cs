@@ -339,7 +339,7 @@ internal sealed partial class NodeRuntime : INodeFailure
     }
 
     /// <summary>
-    /// Whether this node shares a group with another node whose local configuration is of an earlier epoch than the
+    /// Whether this node shares a group with the given node, and that group's epoch on this node is earlier than the
     /// given one.
     /// </summary>
     internal bool IsBehind(NodeId node, Epoch epoch) =>
@@ -365,8 +365,8 @@ internal sealed partial class NodeRuntime : INodeFailure
     internal void Fail(Exception bug) => Fail(bug, $"This node has failed: {bug.Message}");
 
     // Stop all groups: otherwise they would keep leading, voting and acknowledging on a failed node, and quiesced
-    // followers would keep waiting as long as the node responds to pings. Use a separate turn, because the caller may
-    // hold a lock.
+    // followers would keep waiting as long as the node responds to pings. Use a separate work item, because the caller
+    // may hold a lock.
     private void Fail(Exception bug, string reason)
     {
         if (_failed.TrySetResult(bug))

@@ -53,7 +53,7 @@ public sealed record NodeSeams
 
     /// <summary>
     /// Returns the index after which a group's log entries are still needed. Those entries are retained, unless the log
-    /// grows so long that writes would have to wait for space. Called in the group's turns, and must return quickly.
+    /// grows so long that writes would have to wait for space. Called by the group's actor, and must return quickly.
     /// Null if no entries need to be retained.
     /// </summary>
     internal Func<GroupId, LogIndex>? NeedsAbove { get; init; }
@@ -76,7 +76,7 @@ public sealed record NodeSeams
     public Func<TimeSpan>? FlushTime { get; init; }
 
     /// <summary>
-    /// Returns the number of disk calls so far. Used only with <see cref="Context"/>, to detect a turn that blocks on
+    /// Returns the number of disk calls so far. Used only with <see cref="Context"/>, to detect an actor that blocks on
     /// the disk.
     /// </summary>
     internal Func<long>? DiskCalls { get; init; }

@@ -3,7 +3,7 @@ namespace Graft;
 /// <summary>The callbacks through which a <see cref="NodeRuntime"/> notifies the layers above it.</summary>
 internal sealed class RuntimeCallbacks
 {
-    /// <summary>Called in a separate turn for conditions that need an operator's action.</summary>
+    /// <summary>Called in a separate work item for conditions that need an operator's action.</summary>
     internal Action<GroupAlarm>? Alarmed { get; set; }
 
     /// <summary>Called when this node is removed from a group.</summary>

@@ -6,7 +6,9 @@ namespace Graft;
 /// <summary>Receives a node's unexpected failures.</summary>
 internal interface INodeFailure
 {
-    /// <summary>Stops the node immediately, without sending any further messages.</summary>
+    /// <summary>
+    /// Fails the node permanently. All of its groups are then stopped, and the node stops communicating.
+    /// </summary>
     /// <returns>Always true, meaning that the exception has been handled.</returns>
     bool Report(object where, Exception bug);
 
@@ -17,7 +19,8 @@ internal interface INodeFailure
     void ReportNotice(GroupId group, string text);
 
     /// <summary>
-    /// Reports that a state machine threw an exception, so the group has stopped applying entries on this node.
+    /// Reports that the group has stopped applying entries on this node, for example because the state machine threw an
+    /// exception or its state diverged.
     /// </summary>
     void ReportHalted(ApplyHaltedException why);
 

@@ -3,8 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// A node's two clocks: the monotonic clock, which drives all timing, and the wall clock, which only supplies
-/// timestamps for state machines.
+/// A node's two clocks: the monotonic clock, which drives all timing, and the wall clock, which supplies timestamps for
+/// state machines and is used for clock comparisons and certificate expiry.
 /// </summary>
 internal sealed class NodeClock
 {

@@ -19,7 +19,7 @@ internal sealed class AddressBook
     internal const int AddressBytesMax = 255;
 
     /// <summary>
-    /// The maximum number of addresses, which exceeds the members of any configuration and their predecessors.
+    /// The maximum number of addresses, far more than the current and former members of any practical cluster.
     /// Announcements of further nodes are rejected.
     /// </summary>
     internal const int RowsMax = 1024;

@@ -1,6 +1,9 @@
 namespace Graft;
 
-/// <summary>The state of a sequence number's cached response. The values are persisted in snapshots and rows.</summary>
+/// <summary>
+/// The state of a sequence number's cached response. The values are persisted in snapshots and in the rows of on-disk
+/// state machines.
+/// </summary>
 internal enum CachedResponseState : byte
 {
     Kept = 0,

@@ -16,7 +16,10 @@ internal sealed class Session(ulong id, long lifetime)
 
     internal long Lifetime { get; } = lifetime;
 
-    /// <summary>The session clock when one of the session's entries was last applied.</summary>
+    /// <summary>
+    /// The session clock when one of the session's entries was last applied. For a <see cref="SingleWrite"/>, the
+    /// expiry time.
+    /// </summary>
     internal long LastUsed { get; set; }
 
     /// <summary>The session expires once the session clock passes this value.</summary>

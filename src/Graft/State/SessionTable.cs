@@ -9,16 +9,19 @@ namespace Graft;
 /// replicated state, and so is the same on every node (thesis §6.3).
 /// </summary>
 /// <remarks>
-/// <para>(S1) A sequence number changes the state at most once. Every repetition gets the first response.</para>
+/// <para>
+/// (S1) A sequence number changes the state at most once. A repetition gets the first response, if that is still
+/// cached.
+/// </para>
 /// <para>
 /// (S2) Everything is decided by the log. A session's age is measured by the session clock in the entries, never by a
 /// node's own clock; otherwise nodes would disagree about expiry.
 /// </para>
 /// <para>
-/// (S3) Memory is bounded. There are at most <see cref="SessionsMax"/> sessions (the longest idle are evicted), at most
-/// <see cref="AnswersMax"/> responses per session (the lowest number is evicted), at most <see cref="AnswerBytesMax"/>
-/// bytes in total (enforced by <see cref="Prune"/>), and no response larger than <see cref="AnswerMax"/>. An evicted
-/// command is reported as "forgotten" and is not applied again.
+/// (S3) Memory is bounded. There are at most <see cref="SessionsMax"/> regular sessions (the longest idle are evicted),
+/// at most <see cref="AnswersMax"/> responses per session (the lowest number is evicted), at most
+/// <see cref="AnswerBytesMax"/> bytes in total after each <see cref="Prune"/>, and no response larger than
+/// <see cref="AnswerMax"/>. An evicted command is reported as "forgotten" and is not applied again.
 /// </para>
 /// <para>
 /// (S4) Nothing depends on when a response becomes available. Commands are applied in batches whose boundaries differ
@@ -450,7 +453,7 @@ internal sealed class SessionTable
     }
 
     // The table has one monotonic clock, advanced only by entries. Otherwise a leader whose clock lags the previous
-    // leader's could make one node expire a session that another keeps (known bug I05).
+    // leader's could make one node expire a session that another keeps (known bug I05 in docs/internals/museum.md).
     private void Advance(long clock)
     {
         Clock = Math.Max(Clock, clock);

@@ -17,7 +17,10 @@ internal enum SessionVerdict
     /// <summary>The sequence number was fenced.</summary>
     Fenced,
 
-    /// <summary>The session is unknown: expired, closed, or never opened.</summary>
+    /// <summary>
+    /// The session is unknown (expired, closed, evicted or never opened), or a <see cref="SingleWrite"/> was not
+    /// accepted.
+    /// </summary>
     Expired,
 
     /// <summary>The command was applied, but the response was too large to cache.</summary>

@@ -7,7 +7,8 @@ namespace Graft;
 /// </summary>
 /// <param name="Index">The command's index in the log.</param>
 /// <param name="Time">
-/// The leader's wall clock time when the command was accepted. Never earlier than the previous command's time.
+/// The leader's wall clock time when the command was accepted, adjusted if that clock disagrees with the other voters'
+/// clocks. Never earlier than the previous command's time.
 /// </param>
 /// <param name="Seed">
 /// A random seed that the leader generated for this command. Seed your random number generator with this value to get

@@ -10,7 +10,9 @@ public sealed class CommandBatch
     private (ReadOnlyMemory<byte> Command, AppliedAt At)[] _commands = new (ReadOnlyMemory<byte>, AppliedAt)[16];
     private ReadOnlyMemory<byte>[] _answers = new ReadOnlyMemory<byte>[16];
 
-    /// <summary>Gets the number of commands, which is at least one. Positions are zero-based.</summary>
+    /// <summary>
+    /// Gets the number of commands, which is at least one in a batch supplied by a node. Positions are zero-based.
+    /// </summary>
     public int Count { get; private set; }
 
     /// <summary>

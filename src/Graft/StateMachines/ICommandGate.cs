@@ -15,7 +15,7 @@ public interface ICommandGate
 }
 
 /// <summary>
-/// A gate that marks admitted commands. The state machine tolerates unmarked commands, so they may safely be in the
-/// log.
+/// A gate that appends a marker to the commands that it has validated. The state machine tolerates commands without the
+/// marker, so those may safely enter the log unvalidated.
 /// </summary>
 internal interface IMarkingGate : ICommandGate;

@@ -16,8 +16,9 @@ public interface IDigest
     /// then computed while commands continue to be applied.
     /// </summary>
     /// <remarks>
-    /// Never called concurrently with another call to the state machine. An exception halts applying on this node, like
-    /// one from <see cref="IStateMachine.ApplyAsync"/>.
+    /// Never called concurrently with another call to the state machine, except for queries if
+    /// <see cref="IDiskStateMachine.QueriesRunBeside"/> is true. An exception halts applying on this node, like one
+    /// from <see cref="IStateMachine.ApplyAsync"/>.
     /// </remarks>
     /// <returns>
     /// The digest to compute, or null if the state machine has none, in which case this method is not called again.

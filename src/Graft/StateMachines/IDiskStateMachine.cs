@@ -63,9 +63,9 @@ public interface IDiskStateMachine : IStateMachine
 
     /// <summary>
     /// Gets whether the state machine's disk has no space for new commands. While this is true and this node is the
-    /// leader, the group rejects commands (<see cref="RejectReason.DiskFull"/>). Commands already in the log are still
-    /// applied, so return true while there is still space for them. Read in every turn of the group, from any thread,
-    /// and must return immediately.
+    /// leader, the group rejects commands (<see cref="RejectReason.DiskFull"/>) unless <see cref="HasRoomFor"/> accepts
+    /// them. Commands already in the log are still applied, so return true while there is still space for them. Read
+    /// very frequently, from any thread, and must return immediately.
     /// </summary>
     bool IsDiskFull => false;
 

@@ -3,7 +3,8 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Identifies the owner of a state machine's state. Passed to the state machine before any other call.
+/// Identifies the owner of a state machine's state. Passed to <see cref="IDiskStateMachine.OpenAsync"/> before any
+/// other call.
 /// </summary>
 /// <param name="Cluster">The cluster that the node belongs to.</param>
 /// <param name="Node">The node.</param>

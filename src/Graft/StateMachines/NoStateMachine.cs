@@ -36,8 +36,8 @@ internal sealed class NoStateMachine : IStateMachine, ICommandGate
         throw new RejectedException(RejectReason.Malformed, Missing);
 
     /// <summary>
-    /// Reached only if a node with a newer application was the leader. This node halts here, and resumes once the
-    /// application is updated.
+    /// Reached only if the command was accepted by a leader whose application has a state machine for this group. This
+    /// node halts here, and resumes once the application is updated.
     /// </summary>
     public ValueTask ApplyAsync(CommandBatch batch) => throw new NotSupportedException(Missing);
 

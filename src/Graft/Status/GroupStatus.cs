@@ -134,7 +134,8 @@ public sealed record GroupStatus
     public ulong ApplyLag => Commit > Applied ? Commit - Applied : 0;
 
     /// <summary>
-    /// Gets whether this node can serve the group: a leader is known, and the state machine is running and lags the
+    /// Gets whether this node can serve the group: a leader is known, the node has not been removed, and its log has
+    /// not failed and is not being repaired. Except on a witness, the state machine must also be running and lag the
     /// known commit index by at most a thousand entries.
     /// </summary>
     public bool IsReady =>

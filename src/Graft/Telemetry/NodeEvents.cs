@@ -11,8 +11,8 @@ namespace Graft;
 /// the two in sync.
 /// </summary>
 /// <remarks>
-/// The logger is application code, and so is called in this actor's own turns, in event order. Events that can occur in
-/// bursts are rate-limited to one per second, backing off to about one per minute.
+/// The logger is application code, and so is called only by this actor, one event at a time and in order. Events that
+/// can occur in bursts are rate-limited to one per second, backing off to about one per minute.
 /// </remarks>
 internal sealed partial class NodeEvents : Actor
 {

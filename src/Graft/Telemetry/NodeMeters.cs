@@ -9,8 +9,8 @@ namespace Graft;
 /// A node's metrics. docs/reference/metrics.md lists every instrument, and a test keeps the two in sync.
 /// </summary>
 /// <remarks>
-/// Each node has one meter, tagged with the node ID. Nothing is measured without a listener: clocks are read only for
-/// enabled instruments. Listener callbacks run inline, including in a group's turn, and must return quickly.
+/// Each node has one meter, tagged with the node ID. No clock is read just for an instrument that has no listener.
+/// Listener callbacks run inline, including within a group's actor, and must return quickly.
 /// </remarks>
 internal sealed class NodeMeters : IDisposable
 {

@@ -5,7 +5,7 @@ namespace Graft;
 
 /// <summary>Wrappers for metrics and traces that guard against listeners, which run inline and may throw.</summary>
 /// <remarks>
-/// A measurement must never fail a turn or the process. If a listener throws, the exception and the measurement are
+/// A measurement must never fail an actor or the process. If a listener throws, the exception and the measurement are
 /// dropped.
 /// </remarks>
 internal static class SafeTelemetry

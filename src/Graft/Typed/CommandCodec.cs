@@ -20,8 +20,8 @@ internal sealed class CommandCodec<TCommand>
     private readonly JsonTypeInfo<TCommand> _whole;
     private readonly LosslessJson<TCommand> _json;
 
-    // Once the log is known to contain commands of an earlier shape, unmarked commands are parsed only once, without
-    // the strict attempt.
+    // Once the log is known to contain a command that has no marker and cannot be read in full, commands without the
+    // marker are parsed only once, without the strict attempt.
     private volatile bool _hasReportedPartial;
 
     internal CommandCodec(JsonTypeInfo<TCommand> commands)

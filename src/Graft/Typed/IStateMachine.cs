@@ -35,7 +35,7 @@ public interface IStateMachine<TCommand, TResult>
     /// buffered first, and so must fit in memory and must not exceed 2 GiB.
     /// </summary>
     /// <remarks>
-    /// Also called at each start, either before the first command or to compare with the loaded state.
+    /// May also be called when the node starts, either before the first command or to compare with the loaded state.
     /// </remarks>
     /// <param name="snapshot">The destination stream.</param>
     /// <exception cref="NotSupportedException">

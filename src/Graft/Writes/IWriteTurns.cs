@@ -9,8 +9,8 @@ namespace Graft;
 public interface IWriteTurns
 {
     /// <summary>
-    /// Returns whether a command must wait for a turn. Called for every command on the leader, on any thread, and must
-    /// return quickly.
+    /// Returns whether a command is expensive, and so must wait in <see cref="EnterAsync"/> before being appended.
+    /// Called for commands on the leader, on any thread, and must return quickly.
     /// </summary>
     /// <param name="command">The command. The decision must be based only on these bytes.</param>
     bool Needs(ReadOnlyMemory<byte> command);
@@ -24,7 +24,8 @@ public interface IWriteTurns
     /// <param name="timeout">The maximum wait, or zero for the default.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>
-    /// A handle for the turn, which is disposed once the command has been applied or is known never to be applied.
+    /// A handle for the turn, which is disposed once the command has been applied or is known never to be applied, or
+    /// once this node stops waiting for the outcome.
     /// </returns>
     /// <exception cref="RejectedException">The wait for the turn timed out. The command is not written.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled. The command is not written.</exception>

@@ -9,7 +9,8 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
 {
     private const int NumbersKept = 1024;
 
-    // How long to hold a turn while waiting for a command with an unknown outcome to be applied.
+    // How long an expensive command with an unknown outcome may hold up other expensive commands while we wait for it
+    // to be applied.
     private static readonly TimeSpan DoubtMax = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
@@ -142,7 +143,7 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         catch (Exception exception)
             when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
         {
-            // This node has stopped applying, or another node is the leader.
+            // The wait timed out, this node has stopped applying, or another node is the leader.
         }
     }
 }

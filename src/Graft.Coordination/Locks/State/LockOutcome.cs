@@ -24,7 +24,7 @@ internal enum LockOutcome : byte
     /// <summary>Others hold the lock, and the request is not queued.</summary>
     Taken = 5,
 
-    /// <summary>The owner is unknown, because the lease has expired and the owner's locks were released.</summary>
+    /// <summary>The owner's session has ended and its locks were released, usually because the lease expired.</summary>
     OwnerGone = 6,
 
     /// <summary>The owner has abandoned this ticket or a later one, and must retry with a new ticket.</summary>

@@ -15,7 +15,7 @@ internal sealed class MapPart : ICoordinationPart
 
     /// <summary>
     /// The maximum number of evictions per write. Evicting this many of the smallest entries frees enough space for the
-    /// largest value.
+    /// largest value that the default command size limit allows.
     /// </summary>
     private const int EvictionsMax = 10_000;
 

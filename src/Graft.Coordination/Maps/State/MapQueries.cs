@@ -96,8 +96,8 @@ internal static class MapQueries
         return response.Byte(End).Written;
     }
 
-    // The count includes expired entries that haven't been removed yet, which happens only when thousands expire at
-    // once.
+    // The count includes expired entries that haven't been removed yet. Removal may lag by up to 250 ms, or longer if
+    // more than MapPart.RemovalsMax expire at once.
     private static long CountOf(MapState? map, ReadOnlySpan<byte> prefix)
     {
         if (map is null || prefix.IsEmpty)
@@ -155,7 +155,7 @@ internal static class MapQueries
             .Bytes(entry.Value);
 }
 
-/// <summary>The kind of a map query, encoded in the byte after the part's kind.</summary>
+/// <summary>The kind of a map query, encoded in the byte after <see cref="MapPart.KindOfMaps"/>.</summary>
 internal enum MapQueryKind : byte
 {
     Get = 0,

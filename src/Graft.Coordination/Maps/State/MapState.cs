@@ -5,8 +5,8 @@ namespace Graft.Coordination;
 /// <summary>One map, with its entries sorted by key.</summary>
 internal sealed class MapState(string name, long from)
 {
-    // A capture must freeze every tree node that changed since the previous capture. Capturing after this many changes
-    // keeps each capture quick.
+    // Capture must freeze every tree node that changed since the previous call. Calling Capture after this many changes
+    // keeps each call quick.
     private const int ChangesMax = 4096;
 
     private readonly ImmutableSortedSet<MapEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(MapOrder.Key);

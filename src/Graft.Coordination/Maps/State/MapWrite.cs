@@ -79,7 +79,7 @@ internal static class MapRefresh
     }
 }
 
-/// <summary>The kind of a map command, encoded in the byte after the part's kind.</summary>
+/// <summary>The kind of a map command, encoded in the byte after <see cref="MapPart.KindOfMaps"/>.</summary>
 internal enum MapCommandKind : byte
 {
     /// <summary>Applies changes to one map atomically.</summary>
@@ -92,7 +92,10 @@ internal enum MapCommandKind : byte
 /// <summary>The first byte of the response to a map command.</summary>
 internal enum MapResponse : byte
 {
-    /// <summary>Success. Followed by the command's version and the number of keys that already existed.</summary>
+    /// <summary>
+    /// Success. Followed by the command's version and the number of keys that already existed (for a refresh, the
+    /// number of entries whose expiration was extended).
+    /// </summary>
     Done = 0,
 
     /// <summary>

@@ -49,7 +49,7 @@ internal sealed record ScheduleCommand(
         }
     }
 
-    /// <summary>Encodes the command, including the part's kind byte.</summary>
+    /// <summary>Encodes the command, including the leading <see cref="SchedulePart.Kind"/> byte.</summary>
     internal ReadOnlyMemory<byte> Encode() =>
         new FieldWriter()
             .Byte(Kind)
@@ -66,7 +66,9 @@ internal sealed record ScheduleCommand(
 /// <summary>An event in a job's lifecycle. The numeric values are stored in the log.</summary>
 internal enum ScheduleStep : byte
 {
-    /// <summary>The application defines the job.</summary>
+    /// <summary>
+    /// The application defines the job, or no longer does if the schedule is <see cref="JobTimes.None"/>.
+    /// </summary>
     Defined = 1,
 
     /// <summary>A run is starting.</summary>

@@ -20,6 +20,6 @@ public enum DiskError
     /// <summary>Permission was denied.</summary>
     Denied,
 
-    /// <summary>Another process holds the lock.</summary>
+    /// <summary>The lock is already held, by another process or by this one.</summary>
     Locked,
 }
