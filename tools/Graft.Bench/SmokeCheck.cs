@@ -1,3 +1,4 @@
+using System.Globalization;
 using Graft.Bench.Follower;
 using Graft.Bench.Log;
 using Graft.Bench.Wire;
@@ -64,7 +65,8 @@ internal static class SmokeCheck
         if (follower.BytesPerEntry > EntryBytesMax)
         {
             failures.Add(
-                FormattableString.Invariant(
+                string.Create(
+                    CultureInfo.InvariantCulture,
                     $"Expected a follower to allocate nothing per entry, but it allocated "
                         + $"{follower.BytesPerEntry:0.##} bytes.\n{follower.ToText()}"
                 )
@@ -87,7 +89,8 @@ internal static class SmokeCheck
         if (memory.BytesPerEntry > 6.7)
         {
             failures.Add(
-                FormattableString.Invariant(
+                string.Create(
+                    CultureInfo.InvariantCulture,
                     $"Expected the log index to use at most 6.7 bytes per entry, but it used "
                         + $"{memory.BytesPerEntry:0.00}."
                 )
@@ -97,7 +100,8 @@ internal static class SmokeCheck
         if (memory.AllocatedPerEntry > 0.02)
         {
             failures.Add(
-                FormattableString.Invariant(
+                string.Create(
+                    CultureInfo.InvariantCulture,
                     $"Expected no allocation per appended entry, but measured {memory.AllocatedPerEntry:0.####} bytes."
                 )
             );
@@ -117,7 +121,8 @@ internal static class SmokeCheck
         if (sample.Bytes > 0)
         {
             failures.Add(
-                FormattableString.Invariant(
+                string.Create(
+                    CultureInfo.InvariantCulture,
                     $"Expected {what} to allocate nothing, but it allocated {sample.Bytes:0.####} bytes."
                 )
             );

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Graft.Bench.Limits;
 
@@ -70,7 +69,7 @@ internal sealed record ClusterReport(
 
         return text.ToString().TrimEnd();
 
-        void Line(FormattableString line) => text.AppendLine(line.ToString(CultureInfo.InvariantCulture));
+        void Line(string line) => text.AppendLine(line);
     }
 
     /// <param name="What">The operation.</param>

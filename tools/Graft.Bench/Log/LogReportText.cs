@@ -98,6 +98,5 @@ internal static class LogReportText
                 + $"{row.RawOfOnePayload, 5:0}"
         );
 
-    private static void Line(StringBuilder text, FormattableString line) =>
-        text.Append(line.ToString(CultureInfo.InvariantCulture)).Append('\n');
+    private static void Line(StringBuilder text, string line) => text.Append(line).Append('\n');
 }
