@@ -624,6 +624,21 @@ public sealed class RecoveryTests
         });
 
     [Fact]
+    public void The_divergence_marker_is_deleted_only_after_the_recovery_is_durable() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await StopAllAsync(world);
+            MemoryDisk disk = world.Disks["b"];
+            Assert.Null(new DivergenceMarker(disk, GraftNode.DefaultGroup).Write(new LogIndex(1)));
+            var crashing = new CrashOnDelete(disk, DivergenceMarker.PathOf(GraftNode.DefaultGroup));
+
+            Assert.Throws<OperationCanceledException>(() => ClusterRecovery.Recover(crashing, []));
+
+            Assert.Equal(2U, ClusterRecovery.Inspect(disk)[0].Epoch.Number);
+        });
+
+    [Fact]
     public void A_directory_whose_groups_are_lost_is_refused()
     {
         var disk = new MemoryDisk();
@@ -692,5 +707,26 @@ public sealed class RecoveryTests
         {
             await world.StopAsync(name);
         }
+    }
+
+    private sealed class CrashOnDelete(IDisk disk, string path) : IDisk
+    {
+        public void CreateDirectory(string directory) => disk.CreateDirectory(directory);
+
+        public IReadOnlyList<string> ListFiles(string directory) => disk.ListFiles(directory);
+
+        public IReadOnlyList<string> ListDirectories(string directory) => disk.ListDirectories(directory);
+
+        public bool FileExists(string file) => disk.FileExists(file);
+
+        public IDiskFile Open(string file, DiskAccess access) => disk.Open(file, access);
+
+        public void Rename(string file, string newPath) => disk.Rename(file, newPath);
+
+        public void Delete(string file) => disk.Delete(file == path ? throw new OperationCanceledException() : file);
+
+        public void FlushDirectory(string directory) => disk.FlushDirectory(directory);
+
+        public IDisposable Lock(string file, string holder) => disk.Lock(file, holder);
     }
 }

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Graft.Consensus;
+using Graft.Programs;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -61,21 +62,22 @@ internal static class ForceRemove
                 );
             }
 
-            var options = new RecoveryOptions
-            {
-                Groups = [GraftNode.DefaultGroup],
-                AcceptsLoss = run.Typed.GetValue(loss),
-            };
-            Survivor[] survivors = Rank([.. directories.Select(Inspect)]);
-            ThrowIfMajority(survivors);
+            Survivor[] copies = [.. directories.SelectMany(Inspect)];
+            Survivor[][] groups =
+            [
+                .. copies.GroupBy(static each => each.State.Group).Select(static group => Rank([.. group])),
+            ];
+            Survivor[] survivors = groups[0];
+            ThrowIfMajority(groups);
             ImmutableArray<NodeId> lostIds =
             [
-                .. survivors[0]
-                    .State.Membership.Members.ToArray()
+                .. groups
+                    .SelectMany(static group => group[0].State.Membership.Members.ToArray())
                     .Select(static member => member.Id)
+                    .Distinct()
                     .Where(id => !Array.Exists(survivors, each => each.State.Node == id)),
             ];
-            string plan = Describe(survivors, lostIds);
+            string plan = Describe(groups, lostIds);
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(
@@ -89,18 +91,7 @@ internal static class ForceRemove
 
             ThrowIfMismatch(run.Typed.GetValue(lost) ?? [], lostIds, directories);
             await ConfirmAsync(run, plan, survivors[0].State.Cluster, run.Typed.GetValue(yes), cancellation);
-            ImmutableArray<SurvivorState> recovered = CatchRefusal(() =>
-                ClusterRecovery.Recover(
-                    new FileDisk(survivors[0].Directory),
-                    [.. survivors.Skip(1).Select(static each => each.State)],
-                    options
-                )
-            );
-            foreach (Survivor follower in survivors.Skip(1))
-            {
-                CatchRefusal(() => ClusterRecovery.Follow(new FileDisk(follower.Directory), recovered));
-            }
-
+            Recover(groups, run.Typed.GetValue(loss));
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? JsonText.OfKind("Recovered", json => WriteJson(json, survivors, lostIds))
@@ -113,18 +104,94 @@ internal static class ForceRemove
         });
     }
 
-    private static Survivor Inspect(string directory)
+    // Returns the default group first. A graft run node keeps the application's databases in a second group.
+    private static Survivor[] Inspect(string directory)
     {
         if (!Directory.Exists(Path.Join(directory, "log")))
         {
             throw Failure.Usage($"'{directory}' is not a node's data directory: no log was found");
         }
 
-        return
-            CatchRefusal(() => ClusterRecovery.Inspect(new FileDisk(directory))) is var states
-            && states.FirstOrDefault(static state => state.Group == GraftNode.DefaultGroup) is { } state
-            ? new Survivor(directory, state)
+        bool hasPages = Directory.Exists(ProgramNode.PagesIn(directory));
+        Survivor[] copies =
+        [
+            .. CatchRefusal(() => ClusterRecovery.Inspect(new FileDisk(directory)))
+                .Where(state => state.Group == GraftNode.DefaultGroup || (hasPages && state.Group == ProgramNode.Pages))
+                .OrderBy(static state => state.Group.Value)
+                .Select(state => new Survivor(directory, state)),
+        ];
+        return copies is [var first, ..] && first.State.Group == GraftNode.DefaultGroup
+            ? copies
             : throw new FailureException(new Failure(FailureCode.Refused, $"'{directory}' contains no cluster data"));
+    }
+
+    // Recovers each group from its most complete survivor, all in one epoch, and makes the other survivors follow.
+    private static void Recover(Survivor[][] groups, bool acceptsLoss)
+    {
+        Survivor[] copies = [.. groups.SelectMany(static group => group)];
+        var recovered = new List<SurvivorState>();
+        foreach (
+            IGrouping<string, Survivor> source in groups
+                .Select(static group => group[0])
+                .GroupBy(static best => best.Directory, StringComparer.Ordinal)
+        )
+        {
+            var options = new RecoveryOptions
+            {
+                Groups = [.. source.Select(static best => best.State.Group)],
+                AcceptsLoss = acceptsLoss,
+                PartOf = recovered.Count > 0 ? recovered[0].Epoch : null,
+            };
+            SurvivorState[] others = [.. copies.Except(source).Select(static each => each.State)];
+            recovered.AddRange(
+                Write(source.Key, recovered.Count > 0, disk => ClusterRecovery.Recover(disk, others, options))
+            );
+        }
+
+        foreach (
+            IGrouping<string, Survivor> follower in groups
+                .SelectMany(static group => group.Skip(1))
+                .GroupBy(static each => each.Directory, StringComparer.Ordinal)
+        )
+        {
+            SurvivorState[] leaders =
+            [
+                .. recovered.Where(leader => follower.Any(each => each.State.Group == leader.Group)),
+            ];
+            Write(follower.Key, hasBegun: true, disk => ClusterRecovery.Follow(disk, leaders));
+        }
+    }
+
+    // Only a refusal before the first write means that nothing was applied.
+    private static ImmutableArray<SurvivorState> Write(
+        string directory,
+        bool hasBegun,
+        Func<IDisk, ImmutableArray<SurvivorState>> step
+    )
+    {
+        try
+        {
+            return step(new FileDisk(directory));
+        }
+        catch (Exception exception) when (IsExpected(exception))
+        {
+            throw new FailureException(
+                !hasBegun && exception is not (StorageFailedException or IOException)
+                    ? Refused(exception)
+                    : new Failure(FailureCode.Error, $"the recovery is incomplete: can't update '{directory}'")
+                    {
+                        Facts =
+                        [
+                            exception.Message.TrimEnd('.'),
+                            hasBegun
+                                ? "the recovery has already changed another survivor's directory"
+                                : "the recovery may have been written to this directory",
+                            "keep the nodes stopped, fix the cause, and run the recovery again, starting with "
+                                + "--dry-run",
+                        ],
+                    }
+            );
+        }
     }
 
     // Sorts the most up-to-date node first. Nodes that are unfit for recovery rank last, however much data they have.
@@ -136,11 +203,18 @@ internal static class ForceRemove
                 .ThenByDescending(static each => each.State.Last.Index.Value),
         ];
 
-    private static void ThrowIfMajority(Survivor[] survivors)
+    // A survivor in another epoch was left behind by an incomplete recovery, and would be rejected.
+    private static bool HasQuorum(Survivor[] survivors)
     {
-        Membership members = survivors[0].State.Membership;
-        int voters = survivors.Count(each => members.IsVoter(each.State.Node) && each.State.WhyNot is null);
-        if (voters >= members.Quorum.Incoming.Size)
+        SurvivorState best = survivors[0].State;
+        int voters = survivors.Count(each => best.Membership.IsVoter(each.State.Node) && each.State.WhyNot is null);
+        return voters >= best.Membership.Quorum.Incoming.Size
+            && Array.TrueForAll(survivors, each => each.State.Epoch == best.Epoch);
+    }
+
+    private static void ThrowIfMajority(Survivor[][] groups)
+    {
+        if (Array.TrueForAll(groups, HasQuorum))
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, "no recovery is needed: the surviving nodes form a quorum")
@@ -217,8 +291,9 @@ internal static class ForceRemove
         $"{name} member force-remove "
         + $"{string.Join(' ', lostIds)}{string.Concat(directories.Select(static each => $" --data {each}"))}";
 
-    private static string Describe(Survivor[] survivors, ImmutableArray<NodeId> lostIds)
+    private static string Describe(Survivor[][] groups, ImmutableArray<NodeId> lostIds)
     {
+        Survivor[] survivors = groups[0];
         SurvivorState best = survivors[0].State;
         var text = new StringBuilder($"plan: make {best.Node} the only voter of cluster {best.Cluster}\n");
         text.Append(
@@ -239,6 +314,14 @@ internal static class ForceRemove
         foreach (Survivor each in survivors.Where(static each => each.State.WhyNot is not null))
         {
             text.Append($"  note: {each.State.Node}: {each.State.WhyNot}\n");
+        }
+
+        if (groups is [_, [{ State: var pages }, ..]])
+        {
+            text.Append(
+                $"  the application's databases are recovered from {pages.Node}: last entry "
+                    + $"{Words.Number(pages.Last.Index.Value)}, term {Words.Number(pages.Last.Term.Value)}\n"
+            );
         }
 
         text.Append($"  lost: {(lostIds.IsEmpty ? "none" : string.Join(", ", lostIds))}\n");
@@ -278,24 +361,27 @@ internal static class ForceRemove
         {
             return action();
         }
-        catch (Exception exception)
-            when (exception
-                    is RecoveryRefusedException
-                        or StorageRefusedException
-                        or StorageFailedException
-                        or SnapshotException
-                        or DiskException
-            )
+        catch (Exception exception) when (IsExpected(exception))
         {
-            throw new FailureException(
-                new Failure(FailureCode.Refused, "recovery was refused")
-                {
-                    Facts = [exception.Message.TrimEnd('.')],
-                    Outcome = Outcome.NotApplied,
-                }
-            );
+            throw new FailureException(Refused(exception));
         }
     }
+
+    private static bool IsExpected(Exception exception) =>
+        exception
+            is RecoveryRefusedException
+                or StorageRefusedException
+                or StorageFailedException
+                or SnapshotException
+                or DiskException
+                or IOException;
+
+    private static Failure Refused(Exception exception) =>
+        new(FailureCode.Refused, "recovery was refused")
+        {
+            Facts = [exception.Message.TrimEnd('.')],
+            Outcome = Outcome.NotApplied,
+        };
 
     private sealed record Survivor(string Directory, SurvivorState State);
 }

@@ -78,6 +78,7 @@ public static class ClusterRecovery
     /// A group's newest snapshot belongs to another cluster or was written by a newer version. No group was recovered.
     /// </exception>
     /// <exception cref="DiskException">A file could not be opened. No group was recovered.</exception>
+    /// <exception cref="IOException">The disk is full.</exception>
     public static ImmutableArray<SurvivorState> Recover(
         IDisk disk,
         IReadOnlyCollection<SurvivorState> others,
@@ -130,7 +131,9 @@ public static class ClusterRecovery
             );
         }
 
+        // The removal marker is only a hint, so it can go first. A divergence marker must outlive a failed recovery.
         RemovalMarker.Delete(disk);
+        log.MakeDurable(writes);
         foreach (Survivor own in chosen)
         {
             // This state is now authoritative. With the marker in place, this node would wait to fetch a state from the
@@ -138,7 +141,6 @@ public static class ClusterRecovery
             new DivergenceMarker(disk, own.State.Group).Delete();
         }
 
-        log.MakeDurable(writes);
         log.Close();
         return [.. written];
     }
@@ -415,8 +417,8 @@ public static class ClusterRecovery
                 leader.Node == own.Node
                     ? $"{own.Group} was recovered from {own.Node} itself. "
                         + "That node becomes the leader when started, and does not need to follow the recovery."
-                    : $"{own.Node} was not listed as a survivor when {own.Group} was recovered. "
-                        + "Wipe its data directory and add it as a new node."
+                    : $"{own.Node} was not listed as a survivor when {own.Group} was recovered, or was excluded "
+                        + "because its log was ahead. Wipe its data directory and add it as a new node."
             );
         }
 
