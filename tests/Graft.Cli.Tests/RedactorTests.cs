@@ -14,26 +14,20 @@ public sealed class RedactorTests
     public void Credentials_are_redacted(string text, string expected) =>
         Assert.Equal(expected, new Redactor(["hush-hush", "hush-hush-more\n", "of", ""]).Clean(text));
 
-    [Fact]
-    public void Secrets_from_variables_and_files_are_redacted()
+    [Theory]
+    [InlineData("GRAFT_SECRET_FILE", null)]
+    [InlineData("GRAFT_ARCHIVE_KEY", null)]
+    [InlineData("UNUSED", "--token-file")]
+    public void Secrets_from_variables_and_files_are_redacted(string variable, string? flag)
     {
         string file = Path.GetTempFileName();
         try
         {
             File.WriteAllText(file, "# comment\nfrom-a-file\n");
-            var graft = new TestTerminal
-            {
-                Variables = { ["GRAFT_PASSWORD"] = "from-a-variable", ["GRAFT_SECRET_FILE"] = file },
-            };
-            var globals = new Globals();
-            var settings = Settings.Of(
-                GraftTree.Build(globals, graft.Terminal).Parse(["status"]),
-                globals,
-                graft.Terminal,
-                SettingUse.Commands
-            );
+            var graft = new TestTerminal { Variables = { ["GRAFT_PASSWORD"] = "from-a-variable", [variable] = file } };
+            Invocation run = GraftProgram.Read(flag is null ? ["status"] : ["status", flag, file], graft.Terminal);
 
-            Assert.Equal("[redacted] [redacted]", Redactor.Of(settings).Clean("from-a-variable from-a-file"));
+            Assert.Equal("[redacted] [redacted]", Redactor.Of(run, run.Settings).Clean("from-a-variable from-a-file"));
         }
         finally
         {

@@ -100,10 +100,27 @@ public sealed class ShellTests
     [InlineData("DELETE FROM users WHERE id = 1", false)]
     [InlineData("UPDATE users SET x = 1 where id = 1", false)]
     [InlineData("SELECT 1", false)]
+    [InlineData("UPDATE users SET x = (SELECT max(x) FROM t WHERE y LIMIT 1)", true)]
+    [InlineData("WITH a AS (SELECT 1 WHERE 1) DELETE FROM users", true)]
+    [InlineData("WITH a AS (SELECT 1) DELETE FROM users WHERE id IN a", false)]
+    [InlineData("WITH a AS (SELECT 1) INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET x = 1", false)]
     [InlineData("DROP TABLE users", false)]
     public void Updates_and_deletes_without_WHERE_are_detected(string sql, bool expected)
     {
         Assert.Equal(expected, SqlScript.ChangesEverything(sql));
+    }
+
+    [Fact]
+    public void Open_sends_credentials_from_the_environment_only_to_the_same_cluster()
+    {
+        var graft = new TestTerminal { Variables = { ["GRAFT_USER"] = "ada", ["GRAFT_PASSWORD"] = "a long password" } };
+        Invocation run = GraftProgram.Read(["sql", "-c", "127.0.0.1:1"], graft.Terminal);
+
+        Invocation other = run.ForTarget("127.0.0.1:3", isSameCluster: false);
+
+        Assert.NotNull(run.ForTarget("127.0.0.1:2", isSameCluster: true).Authorization);
+        Assert.Null(other.Authorization);
+        Assert.Null(other.ForTarget("127.0.0.1:4", isSameCluster: true).Authorization);
     }
 
     [Fact]

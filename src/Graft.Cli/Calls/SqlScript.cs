@@ -113,15 +113,36 @@ internal static class SqlScript
     /// </summary>
     internal static bool ChangesEverything(string text)
     {
-        bool isBroad = FirstWord(text) is "DELETE" or "UPDATE";
-        int at = 0;
-        while (isBroad && at < text.Length)
+        if (FirstWord(text) is not ("DELETE" or "UPDATE" or "WITH"))
         {
-            at = Skip(text, at, out string token);
-            isBroad = token is not ("WHERE" or "LIMIT");
+            return false;
         }
 
-        return isBroad;
+        // Words in parentheses belong to subqueries and table expressions.
+        bool isChange = false;
+        int depth = 0;
+        for (int at = 0; at < text.Length; )
+        {
+            at = Skip(text, at, out string token);
+            switch (token)
+            {
+                case "(":
+                    depth++;
+                    break;
+                case ")":
+                    depth--;
+                    break;
+                case "WHERE" or "LIMIT" or "INTO" when depth == 0:
+                    return false;
+                case "DELETE" or "UPDATE" when depth == 0:
+                    isChange = true;
+                    break;
+                default:
+                    break;
+            }
+        }
+
+        return isChange;
     }
 
     /// <summary>

@@ -29,34 +29,23 @@ internal sealed partial class Redactor
         ];
 
     /// <summary>
-    /// Creates a redactor for the token and password in environment variables, and for the contents of the token,
-    /// password, cluster secret and TLS key files named by settings.
+    /// Creates a redactor for the secrets that a command can use: those in flags and environment variables, and in the
+    /// files named by flags and settings.
     /// </summary>
-    internal static Redactor Of(params Settings[] settings)
+    /// <param name="run">The current invocation.</param>
+    /// <param name="ofNodes">The settings of a node on this machine.</param>
+    internal static Redactor Of(Invocation run, Settings ofNodes)
     {
-        var secrets = new List<string>();
-        foreach (
-            FoundSetting found in settings.SelectMany(static each =>
-                SettingCatalog.All.Where(static setting => setting.IsSecret).SelectMany(each.FindAll)
-            )
-        )
-        {
-            secrets.Add(found.Value);
-        }
-
+        List<string> secrets = [.. SettingCatalog.All.Where(static setting => setting.IsSecret).SelectMany(ValuesOf)];
         Setting[] files =
         [
             SettingCatalog.TokenFile,
             SettingCatalog.PasswordFile,
             SettingCatalog.SecretFile,
             SettingCatalog.Key,
+            SettingCatalog.ArchiveKey,
         ];
-        foreach (
-            string path in settings
-                .SelectMany(each => files.SelectMany(each.FindAll))
-                .Select(static found => found.Value)
-                .Distinct(StringComparer.Ordinal)
-        )
+        foreach (string path in files.SelectMany(ValuesOf).Distinct(StringComparer.Ordinal))
         {
             try
             {
@@ -69,6 +58,13 @@ internal sealed partial class Redactor
         }
 
         return new Redactor(secrets);
+
+        IEnumerable<string> ValuesOf(Setting setting) =>
+            run
+                .Settings.FindAll(setting)
+                .Concat(ofNodes.FindAll(setting))
+                .Select(static found => found.Value)
+                .Concat(run.FlagValue(setting) is { Length: > 0 } flag ? [flag] : []);
     }
 
     internal string Clean(string text)

@@ -61,6 +61,12 @@ internal sealed record Terminal
     internal Action<IAsyncDisposable>? Opened { get; init; }
 
     /// <summary>
+    /// Whether to ignore the credentials in environment variables and at the top level of configuration files, because
+    /// the shell has switched to another cluster.
+    /// </summary>
+    internal bool IgnoresDefaultLogin { get; init; }
+
+    /// <summary>
     /// Executes statements atomically in the shell's open transaction. Null if there is no open transaction.
     /// </summary>
     internal Func<IReadOnlyList<SqlStatement>, CancellationToken, Task<SqlAnswer>>? Transaction { get; init; }

@@ -235,9 +235,13 @@ internal sealed class Invocation
         );
         return _globals.ReadOther(
             [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags],
-            _machine
+            isSameCluster ? _machine : _machine with { IgnoresDefaultLogin = !isContext }
         );
     }
+
+    /// <summary>Returns the value of a setting's global flag, or null if the flag wasn't passed.</summary>
+    internal string? FlagValue(Setting setting) =>
+        FlagsThat(each => each == setting) is [_, .., var last] ? last : null;
 
     private string[] FlagsThat(Func<Setting, bool> isWanted) =>
         [

@@ -43,7 +43,7 @@ internal sealed class Settings
         Func<Setting, FoundSetting?> ofContext = setting =>
             context is not null && context.TryGetValue(setting.Key, out FoundSetting found) ? found : null;
         Func<Setting, FoundSetting?> ofFiles = setting =>
-            context is not null && setting.IsOfCluster ? null : OfFiles(setting);
+            (context is not null && setting.IsOfCluster) || IsIgnored(setting) ? null : OfFiles(setting);
         _sources = flagContext is not null
             ?
             [
@@ -51,7 +51,7 @@ internal sealed class Settings
                 setting => setting.IsOfCluster && setting != SettingCatalog.Password ? null : OfEnvironment(setting),
                 ofFiles,
             ]
-            : [OfEnvironment, ofContext, ofFiles];
+            : [setting => IsIgnored(setting) ? null : OfEnvironment(setting), ofContext, ofFiles];
     }
 
     /// <summary>The files that were read, highest precedence first.</summary>
@@ -141,6 +141,8 @@ internal sealed class Settings
                     ? Find(setting)?.Source ?? name
                     : name,
         };
+
+    private bool IsIgnored(Setting setting) => _terminal.IgnoresDefaultLogin && setting.Group == SettingGroup.Login;
 
     private FoundSetting? OfEnvironment(Setting setting) =>
         _terminal.Variable(setting.Variable) is { Length: > 0 } value

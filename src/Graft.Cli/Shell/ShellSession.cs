@@ -413,11 +413,12 @@ internal sealed partial class ShellSession(
 
         ThrowIfInTransaction();
         GroupInfo? cluster = await Connected.TryDescribeAsync(cancellation);
-        bool isSameCluster =
-            cluster is not null
-            && target
-                .Split(',')
-                .All(address => cluster.Addresses.Any(row => NodeAddress.Divide(row.Address).Address == address));
+        string[] known =
+        [
+            .. _run.Seeds.Addresses.Select(static seed => seed.ToString()),
+            .. (cluster?.Addresses ?? []).Select(static row => NodeAddress.Divide(row.Address).Address),
+        ];
+        bool isSameCluster = target.Split(',').All(address => known.Contains(address, StringComparer.Ordinal));
         Invocation targetRun = _run.ForTarget(target, isSameCluster);
         var opened = new Connection(targetRun);
         try

@@ -17,7 +17,7 @@ internal static class SupportBundleVerb
         };
         var data = new Option<string[]>("--data")
         {
-            Description = "Include a list of the files in a node's data directory; may be repeated",
+            Description = "Include a data directory's file list, node identity and log summary; may be repeated",
             HelpName = "dir",
         };
         var dryRun = new Option<bool>("--dry-run")
@@ -58,7 +58,7 @@ internal static class SupportBundleVerb
             }
 
             Settings ofNodes = verbs.SettingsOfNodes(run);
-            var bundle = new SupportBundle(Redactor.Of(run.Settings, ofNodes));
+            var bundle = new SupportBundle(Redactor.Of(run, ofNodes));
             bundle.Add(
                 "client.txt",
                 $"graft {GraftVersion.Text}\n{RuntimeInformation.FrameworkDescription}\n"
