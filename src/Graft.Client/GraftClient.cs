@@ -353,7 +353,17 @@ public sealed class GraftClient : IAsyncDisposable
 
         if (transfer.Outcome != TransferOutcome.Succeeded)
         {
-            throw new RejectedException(RejectReason.TransferFailed, $"{transfer}.");
+            string reason = transfer.Outcome switch
+            {
+                TransferOutcome.TimedOut => "it timed out. Check that the target is running and up to date",
+                TransferOutcome.AnotherLeads => "another node became the leader",
+                TransferOutcome.NobodyLeads => "the leader stepped down, and no new leader is known yet",
+                _ => "the leader stopped before it learned the result. Check which node leads now",
+            };
+            throw new RejectedException(
+                RejectReason.TransferFailed,
+                $"The leadership transfer to {transfer.Target} did not complete: {reason}."
+            );
         }
     }
 

@@ -470,7 +470,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             throw new RejectedException(
                 RejectReason.TimedOut,
                 "The upload was aborted because a chunk was not acknowledged. Nothing was applied. "
-                    + $"Retry the upload. {unknown.Message}"
+                    + $"Retry the upload. The error for that chunk was: {unknown.Message}"
             );
         }
     }

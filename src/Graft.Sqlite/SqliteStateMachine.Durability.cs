@@ -116,7 +116,7 @@ public sealed partial class SqliteStateMachine
         Files.Fail();
         throw new SqliteException(
             code,
-            $"The database '{Files.Current}' is given up: {reason}. The file has been renamed. "
+            $"The database '{Files.Current}' was discarded: {reason}. The file has been renamed. "
                 + "On the next start, the node restores the latest snapshot and replays the log from there."
         );
     }

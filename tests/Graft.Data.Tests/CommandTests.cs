@@ -128,6 +128,22 @@ public sealed class CommandTests(SharedServer server)
     }
 
     [Fact]
+    public void An_insert_with_a_large_result_sees_the_last_rowid()
+    {
+        using GraftConnection connection = server.Open();
+        connection.Run("CREATE TABLE large_chain(id INTEGER PRIMARY KEY, parent)");
+        connection.Run("INSERT INTO large_chain VALUES (40, 0)");
+
+        connection.Run(
+            "INSERT INTO large_chain(parent) VALUES (last_insert_rowid()), (last_insert_rowid()) "
+                + "RETURNING zeroblob(600000)"
+        );
+
+        // RETURNING is implemented as a trigger, so SQLite computes all rows before inserting the first.
+        Assert.Equal("0 40 40", connection.Ask("SELECT group_concat(parent, ' ') FROM large_chain"));
+    }
+
+    [Fact]
     public void A_trigger_evaluates_the_last_rowid_each_time()
     {
         using GraftConnection connection = server.Open();

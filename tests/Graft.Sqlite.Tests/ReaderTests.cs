@@ -195,7 +195,7 @@ public sealed class ReaderTests
         Task<SqlAnswer> busy = StartAsync(database, Endless, Cancellation);
         Task<SqlAnswer> waiting = StartAsync(database, "SELECT 1", Cancellation);
         await database.DisposeAsync();
-        Assert.Equal(QueryErrors.BlockedCheckpoint, (await busy).Refusal!.Message);
+        Assert.Equal(QueryErrors.Closing, (await busy).Refusal!.Message);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
     }
 

@@ -172,7 +172,7 @@ public sealed class RotTests
     private static async Task ExpectGivenUpAsync(Func<Task> use)
     {
         SqliteException told = await Assert.ThrowsAsync<SqliteException>(use);
-        Assert.Contains("is given up: the file is corrupt", told.Message, StringComparison.Ordinal);
+        Assert.Contains("was discarded: the file is corrupt", told.Message, StringComparison.Ordinal);
         Assert.Contains("next start, the node restores the latest snapshot", told.Message, StringComparison.Ordinal);
     }
 

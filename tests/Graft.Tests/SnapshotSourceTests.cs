@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Tests.Machines;
 
 namespace Graft.Tests;
@@ -107,6 +108,30 @@ public sealed class SnapshotSourceTests
 
             Assert.Equal((1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent)));
             Assert.Equal("first", await MemoryCluster.ReadAsync(late));
+        });
+
+    // The leader refuses because it isn't sending a snapshot to "c".
+    [Fact]
+    public void The_leader_is_the_source_if_it_refuses_to_offer_a_newer_snapshot() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            EntryId older = await world.Leader.Group().TakeSnapshotAsync();
+            await MemoryCluster.WriteAsync(world.Leader, "newer");
+            await AppliedAsync(world, "b", 2);
+            await world.Nodes["b"].Group().TakeSnapshotAsync();
+            GraftNode node = world.Nodes["c"];
+            var search = new SnapshotSearch(node.NodeNetwork.Endpoint, node.Id, node.Runtime.Clock);
+            var offered = new Snapshot(older, node.Group().Members, new LogIndex(1), 1);
+
+            IReadOnlyList<NodeId> holders = await search.FindAsync(
+                GraftNode.DefaultGroup,
+                offered,
+                world.Leader.Id,
+                CancellationToken.None
+            );
+
+            Assert.Equal([world.Leader.Id], holders);
         });
 
     // The source keeps reporting that it has a snapshot.

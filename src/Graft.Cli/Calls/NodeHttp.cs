@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using Graft.Network;
@@ -156,6 +157,13 @@ internal sealed class NodeHttp : IDisposable
             IsRetryable = outcome == Outcome.None,
             Hints = [$"graft status -c {Node}"],
         };
+
+    /// <summary>Returns the log index in the header <c>X-Graft-Index</c>, or null if there is none.</summary>
+    internal static ulong? IndexOf(HttpResponseMessage response) =>
+        response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
+        && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
+            ? index
+            : null;
 
     private static bool IsRefusal(HttpResponseMessage response) =>
         response.StatusCode == HttpStatusCode.BadRequest

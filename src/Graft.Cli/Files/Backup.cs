@@ -18,6 +18,12 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     private static readonly TimeSpan CopyMax = TimeSpan.FromHours(1);
     private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
 
+    /// <summary>
+    /// Whether the node reported an index for the copy. Older nodes don't, and neither do nodes of <c>graft run</c>,
+    /// where the application's writes are in another log.
+    /// </summary>
+    internal bool IsIndexConfirmed { get; private init; }
+
     /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
@@ -44,10 +50,22 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         string partial = NewFile.PartialOf(path);
         try
         {
-            string hash = await DownloadAsync(run, http, partial, AddressOf(isStale, name), cancellation);
+            (string hash, ulong? copied) = await DownloadAsync(
+                run,
+                http,
+                partial,
+                AddressOf(isStale, name),
+                cancellation
+            );
             LocalDatabase database = LocalDatabase.Check(partial, run.SqliteLibrary);
             File.Move(partial, path, replaces);
-            return new Backup(database with { Path = path }, http.Node, index, hash);
+
+            // A stale read may have been served by a node that is ahead of the one that sent the copy.
+            ulong contained = Math.Max(copied ?? 0, isStale ? 0 : index);
+            return new Backup(database with { Path = path }, http.Node, contained, hash)
+            {
+                IsIndexConfirmed = copied is not null,
+            };
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
@@ -130,7 +148,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return parameters.Length == 0 ? "db/backup" : $"db/backup?{string.Join('&', parameters)}";
     }
 
-    private static async Task<string> DownloadAsync(
+    private static async Task<(string Hash, ulong? Index)> DownloadAsync(
         Invocation run,
         NodeHttp http,
         string path,
@@ -171,7 +189,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             }
 
             RandomAccess.FlushToDisk(file.SafeFileHandle);
-            return Convert.ToHexStringLower(hash.GetHashAndReset());
+            return (Convert.ToHexStringLower(hash.GetHashAndReset()), NodeHttp.IndexOf(response));
         }
     }
 

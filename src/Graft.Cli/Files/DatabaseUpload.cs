@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 
 namespace Graft.Cli;
@@ -31,10 +30,9 @@ internal static class DatabaseUpload
         }
 
         using JsonDocument document = NodeHttp.Parse(body, Outcome.Unknown);
-        return ErrorIn(document.RootElement) is { } error ? throw new FailureException(Refused(description, error))
-            : response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
-                ? ulong.Parse(values.First(), CultureInfo.InvariantCulture)
-            : 0;
+        return ErrorIn(document.RootElement) is { } error
+            ? throw new FailureException(Refused(description, error))
+            : NodeHttp.IndexOf(response) ?? 0;
     }
 
     /// <summary>Creates the failure for a rejected file.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -17,6 +18,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
 {
     // Leaves space for request overhead within a node's default size limit.
     private const int RequestBytesMax = 900 << 10;
+    private const string Description = "the file";
 
     /// <summary>
     /// Reads the whole file, before anything is sent, to decide between batches and a single request.
@@ -75,6 +77,29 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         return isUnit ? new SqlUnit(steps, bytes, removesRows) : null;
     }
 
+    /// <summary>
+    /// Whether a file was rejected only as a single request: for its size or cost, or because SQL rules 1 lack
+    /// uploaded scripts and <c>PRAGMA foreign_keys</c>. After an error in a statement, batches would fail too, but keep
+    /// the statements before the error.
+    /// </summary>
+    internal static bool MayFitInBatches(Failure failure)
+    {
+        bool isFromDatabase =
+            failure.Code == FailureCode.Sql || failure.Message == DatabaseUpload.Refused(Description, "").Message;
+        return failure.Outcome == Outcome.NotApplied
+            && (
+                isFromDatabase
+                    ? failure
+                        .Facts.Append(failure.Message)
+                        .Any(static text =>
+                            text.Contains("the request is too expensive", StringComparison.Ordinal)
+                            || text.Contains("foreign_keys", StringComparison.OrdinalIgnoreCase)
+                            || text.Contains(StableText.UnknownFormat, StringComparison.Ordinal)
+                        )
+                    : failure.Code is FailureCode.Refused or FailureCode.Incompatible or FailureCode.Error
+            );
+    }
+
     /// <returns>The log index of the write.</returns>
     /// <exception cref="FailureException">The write was rejected, or the outcome is unknown.</exception>
     internal async Task<ulong> SendAsync(
@@ -105,7 +130,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
                 }
             }
 
-            return await DatabaseUpload.SendAsync(run, connection, path, "the file", cancellation);
+            return await DatabaseUpload.SendAsync(run, connection, path, Description, cancellation);
         }
 
         var request = new SqlRequest([.. Steps.Select(static step => step.Statement)])

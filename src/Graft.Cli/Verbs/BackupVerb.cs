@@ -65,13 +65,16 @@ internal static class BackupVerb
         });
     }
 
+    private static string DescribeIndex(Backup backup) =>
+        backup.IsIndexConfirmed ? $", with all writes up to index {Words.Number(backup.Index)}" : "";
+
     private static string Describe(Invocation run, Backup backup, TimeSpan elapsed) =>
         run.IsQuiet
             ? ""
             : string.Create(
                 CultureInfo.InvariantCulture,
                 $"{backup.Database.Path}  {backup.Database.Summary}\ncopied from {backup.Node} in "
-                    + $"{elapsed.TotalSeconds:0.0} s, with all writes up to index {Words.Number(backup.Index)}\n"
+                    + $"{elapsed.TotalSeconds:0.0} s{DescribeIndex(backup)}\n"
                     + $"verified, no errors found; sha256:\n{backup.Hash}\n"
             );
 }

@@ -223,10 +223,9 @@ internal static class ImportVerb
         return 0;
     }
 
-    // Sends the whole file as one request. Returns false to fall back to batches if the file removes no rows and the
-    // request wasn't applied, for any reason: for example, the file is too large, a member isn't upgraded yet, or a
-    // statement failed. A dump is such a file: it disables foreign keys like a migration, but only creates tables and
-    // rows.
+    // Sends the whole file as one request. Returns false to fall back to batches if the request can't be atomic
+    // (the file is too large, or a member isn't upgraded yet) and the file removes no rows. That is the case for a
+    // dump, which disables foreign keys like a migration but only creates tables and rows.
     private static async Task<bool> TrySendAsync(
         Invocation run,
         Connection connection,
@@ -241,7 +240,7 @@ internal static class ImportVerb
         {
             index = await unit.SendAsync(run, connection, source, cancellation);
         }
-        catch (FailureException exception) when (!unit.RemovesRows && exception.Failure.Outcome == Outcome.NotApplied)
+        catch (FailureException exception) when (!unit.RemovesRows && SqlUnit.MayFitInBatches(exception.Failure))
         {
             return false;
         }

@@ -165,11 +165,7 @@ internal static class ServedNode
         }
         catch (StorageRefusedException exception)
         {
-            throw Failed(
-                FailureCode.Refused,
-                $"the data directory {start.DataDirectory} was refused at startup",
-                exception
-            );
+            throw Failed(FailureCode.Refused, $"can't open the data directory {start.DataDirectory}", exception);
         }
         catch (Exception exception) when (exception is ArgumentException or SqliteLibraryException)
         {

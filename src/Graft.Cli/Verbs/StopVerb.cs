@@ -88,7 +88,7 @@ internal static class StopVerb
             }
             else
             {
-                await run.Terminal.Out.WriteAsync($"removed from cluster {NodeNames.Name(member)}\n");
+                await run.Terminal.Out.WriteAsync($"removed {NodeNames.Name(member)} from the cluster\n");
             }
 
             if (!isNotified)

@@ -21,7 +21,11 @@ internal sealed class LongWrite(
 
     /// <summary>Executes the statements, retrying after a conflict.</summary>
     /// <exception cref="GraftException">The statements had no effect, or the outcome is unknown.</exception>
-    internal async Task<AnswerPart> RunAsync(IReadOnlyList<SentStatement> statements, CancellationToken cancellation)
+    internal async Task<AnswerPart> RunAsync(
+        IReadOnlyList<SentStatement> statements,
+        IReadOnlyList<SqlStatement> texts,
+        CancellationToken cancellation
+    )
     {
         for (int attempt = 1; ; attempt++)
         {
@@ -29,7 +33,7 @@ internal sealed class LongWrite(
             await using SqlTransaction ending = transaction;
             try
             {
-                return await RunAsync(transaction, statements, cancellation);
+                return await RunAsync(transaction, statements, texts, cancellation);
             }
             catch (TransactionConflictException) when (attempt < AttemptsMax)
             {
@@ -41,10 +45,10 @@ internal sealed class LongWrite(
     private async Task<AnswerPart> RunAsync(
         SqlTransaction transaction,
         IReadOnlyList<SentStatement> statements,
+        IReadOnlyList<SqlStatement> texts,
         CancellationToken cancellation
     )
     {
-        SqlStatement[] texts = [.. statements.Select(static each => each.Statement)];
         if (texts.Any(static each => each.ExpectedRowCount is not null))
         {
             // A request with expected row counts is rolled back automatically on failure, and cannot contain

@@ -357,7 +357,11 @@ internal sealed partial class Session(Cluster cluster, ConnectionMemory memory)
         }
 
         return response.Refusal is { Code: TooBig }
-            ? await new LongWrite(cluster, Options, timeout, memory).RunAsync(statements, cancellation)
+            ? await new LongWrite(cluster, Options, timeout, memory).RunAsync(
+                statements,
+                WithLastRowId([.. statements.Select(static each => each.Statement)]),
+                cancellation
+            )
             : new AnswerPart(statements, AtomicCall.Part(response, switches.Length, statements.Count));
     }
 

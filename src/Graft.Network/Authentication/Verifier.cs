@@ -41,8 +41,8 @@ public sealed class Verifier
         )
         {
             throw new ArgumentException(
-                $"No verifier has {iterations} iterations, a salt of {salt.Length} bytes and keys of "
-                    + $"{clientHash.Length} and {serverKey.Length}.",
+                $"Invalid password verifier: {iterations} iterations, a salt of {salt.Length} bytes, and keys of "
+                    + $"{clientHash.Length} and {serverKey.Length} bytes.",
                 nameof(salt)
             );
         }

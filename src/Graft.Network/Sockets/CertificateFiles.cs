@@ -64,8 +64,8 @@ internal sealed class CertificateFiles
                 {
                     _lastError = exception.Message;
                     Notify(
-                        $"Can't reload the certificate {_options.CertificatePath}, so the previous certificate "
-                            + $"remains in use: {exception.Message}"
+                        $"Can't reload the certificate {_options.CertificatePath ?? _options.AuthorityPath}, so the "
+                            + $"previous certificate remains in use: {exception.Message}"
                     );
                 }
             }

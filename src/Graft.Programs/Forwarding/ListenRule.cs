@@ -60,5 +60,5 @@ internal sealed record ListenRule(IPAddress? Address, int Port, int ProgramPort)
         && number >= min
         && number <= IPEndPoint.MaxPort
             ? number
-            : throw new FormatException($"invalid port '{port}' in '{text}'. Expected a number from 1 to 65535.");
+            : throw new FormatException($"invalid port '{port}' in '{text}'. Expected a number from {min} to 65535.");
 }

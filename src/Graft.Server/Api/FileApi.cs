@@ -76,6 +76,12 @@ internal sealed class FileApi(
             await SettleAsync(exchange);
         }
 
+        // The copy is made later, so it contains at least these writes. An application's databases have their own log.
+        if (backUpApplication is null)
+        {
+            exchange.SetHeader("X-Graft-Index", cluster.Group.Applied.Value);
+        }
+
         cluster.SetServedBy(exchange);
         exchange.Response.ContentType = isText ? "application/sql" : "application/octet-stream";
         string ending = $"{(isText ? "sql" : "db")}{(parameters.Has("compress") ? ".gz" : "")}";

@@ -200,7 +200,9 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 vitals.CertificateExpires <= vitals.Clock,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"the certificate of {node.Called} expires on {vitals.CertificateExpires:yyyy-MM-dd}"
+                    $"the certificate of {node.Called} "
+                        + $"{(vitals.CertificateExpires <= vitals.Clock ? "expired" : "expires")} "
+                        + $"on {vitals.CertificateExpires:yyyy-MM-dd}"
                 ),
                 "clients and other nodes can't connect to a node with an expired certificate; "
                     + "replace the certificate files",

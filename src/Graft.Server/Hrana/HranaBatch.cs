@@ -37,7 +37,7 @@ internal static class HranaBatch
         {
             StepOutcome outcome =
                 condition?.Holds(done, connection.IsAutocommit) == false ? default
-                : statement.WantsRows && isFull()
+                : isFull() && MayReturnRows(statement)
                     ? StepOutcome.Failed(new HranaError(HranaWriter.Full, "RESPONSE_TOO_LARGE"))
                 : await RunAsync(connection, statement, cancellation);
             done.Add(outcome is { Result: null, Error: null } ? null : outcome.Error is null);
@@ -102,6 +102,12 @@ internal static class HranaBatch
             return StepOutcome.Failed(HranaError.Of(failure));
         }
     }
+
+    /// <summary>
+    /// Whether a statement can add rows to the response. Clients ask for rows by default, even with <c>ROLLBACK</c>.
+    /// </summary>
+    internal static bool MayReturnRows(HranaStatement statement) =>
+        statement.WantsRows && !StatementScan.Of(statement.Text.Sql.GetValueOrDefault().Span).IsOfTransaction;
 
     /// <summary>Whether a failure is an expected one and the client is still connected to receive the error.</summary>
     internal static bool IsKnown(Exception failure, CancellationToken cancellation) =>

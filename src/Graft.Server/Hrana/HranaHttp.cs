@@ -58,7 +58,7 @@ internal sealed class HranaHttp(
             await logins.IdentifyAsync(exchange.Http)
                 ?? throw new HranaException(
                     "AUTH_FAILED",
-                    "authentication required: send the header Authorization: Bearer TOKEN"
+                    "authentication required: send a valid token in the header Authorization: Bearer TOKEN"
                 )
                 {
                     Status = StatusCodes.Status401Unauthorized,

@@ -72,8 +72,14 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     {
         try
         {
-            // Even if the response is full, a statement still runs if the client sent it with want_rows set to false.
-            if (writer.IsFull && (request.Kind == HranaKind.Describe || request.Statement is { WantsRows: true }))
+            // Requests that return no rows, such as COMMIT, still run.
+            if (
+                writer.IsFull
+                && (
+                    request.Kind == HranaKind.Describe
+                    || (request.Statement is { } statement && HranaBatch.MayReturnRows(statement))
+                )
+            )
             {
                 throw new HranaException("RESPONSE_TOO_LARGE", HranaWriter.Full);
             }

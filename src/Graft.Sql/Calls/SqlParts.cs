@@ -83,7 +83,7 @@ public static class SqlParts
             throw new RejectedException(
                 RejectReason.TimedOut,
                 "A part of the request may not have been delivered. Nothing was applied. Send the request again. "
-                    + $"{unknown.Message}"
+                    + $"The error for that part was: {unknown.Message}"
             );
         }
 

@@ -15,6 +15,8 @@ internal static class QueryErrors
     internal const string BlockedCheckpoint =
         "the query was aborted because it blocked the WAL checkpoint; read in smaller batches, or from a backup";
 
+    internal const string Closing = "the query was aborted because the node is stopping; retry it on another node";
+
     internal const string Preempted =
         "the query was aborted because other queries were waiting, and this user or address had the most queries "
         + "running; retry with fewer concurrent queries";

@@ -351,8 +351,8 @@ internal static class QueryRun
             case ResultCode.Interrupt:
                 state.Refuse(
                     ResultCode.Interrupt,
-                    reader.Hooks.BlocksCheckpoint
-                        ? QueryErrors.BlockedCheckpoint
+                    reader.Hooks.IsClosing ? QueryErrors.Closing
+                        : reader.Hooks.BlocksCheckpoint ? QueryErrors.BlockedCheckpoint
                         : string.Create(
                             CultureInfo.InvariantCulture,
                             $"the query timed out after {state.Head.TimeMax.TotalSeconds:0.###} s; "

@@ -24,6 +24,7 @@ internal sealed unsafe class ReaderHooks : IDisposable
     private long _graceEnd;
     private volatile bool _blocksCheckpoint;
     private volatile bool _isAborted;
+    private volatile bool _isClosing;
     private volatile bool _isPreemptRequested;
     private volatile bool _wasPreempted;
 
@@ -46,6 +47,9 @@ internal sealed unsafe class ReaderHooks : IDisposable
     /// Whether the query must stop because it blocks a WAL checkpoint, or because <see cref="Abort"/> was called.
     /// </summary>
     internal bool BlocksCheckpoint => _isAborted || (_blocksCheckpoint && _time.GetTimestamp() >= _graceEnd);
+
+    /// <summary>Whether the query was aborted because the database is closing.</summary>
+    internal bool IsClosing => _isClosing;
 
     /// <summary>Whether other queries are waiting for this reader.</summary>
     internal bool IsPreemptRequested => _isPreemptRequested;
@@ -116,7 +120,8 @@ internal sealed unsafe class ReaderHooks : IDisposable
     }
 
     /// <summary>Clears the stop requests, which were meant for the reader's previous query.</summary>
-    internal void ResetFlags() => _blocksCheckpoint = _isAborted = _isPreemptRequested = _wasPreempted = false;
+    internal void ResetFlags() =>
+        _blocksCheckpoint = _isAborted = _isClosing = _isPreemptRequested = _wasPreempted = false;
 
     /// <summary>
     /// Preempts the query after the one-second grace period, because other queries are waiting for the reader.
@@ -134,6 +139,13 @@ internal sealed unsafe class ReaderHooks : IDisposable
 
     /// <summary>Stops the query at the next opportunity. Thread-safe.</summary>
     internal void Abort() => _isAborted = true;
+
+    /// <summary>Stops the query because the database is closing. Thread-safe.</summary>
+    internal void AbortForClose()
+    {
+        _isClosing = true;
+        Abort();
+    }
 
     private static ReaderHooks Of(nint argument) => (ReaderHooks)GCHandle.FromIntPtr(argument).Target!;
 

@@ -156,7 +156,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
             _isHeld = true;
             foreach (Reader reader in _busy)
             {
-                reader.Hooks.Abort();
+                reader.Hooks.AbortForClose();
             }
         }
     }

@@ -97,7 +97,15 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 throw;
             }
 
-            await Task.Delay(Pause, time, cancellation);
+            try
+            {
+                await Task.Delay(Pause, time, cancellation);
+            }
+            catch (OperationCanceledException)
+            {
+                _session.LeaveUnresolved(numbered.Session, numbered.Sequence);
+                throw;
+            }
         }
     }
 

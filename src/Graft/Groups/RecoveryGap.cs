@@ -113,7 +113,8 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         core.GoOnWithoutGap(now);
         ReportNotice(
             $"{settings.Group} was recovered from a lost quorum, but the log continues without an index gap, so the "
-                + $"indexes of lost entries, and the session IDs based on them, will be reused. {reason}"
+                + "indexes of lost entries, and the session IDs and fencing tokens based on them, will be reused. "
+                + reason
         );
     }
 

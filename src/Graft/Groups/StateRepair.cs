@@ -211,9 +211,21 @@ internal sealed class StateRepair
         _isDiverged = true;
         LogIndex wrongUpTo = _apply.Submitted;
         _wrongUpTo = wrongUpTo;
-        _services.Lane.Post(() => _marker.Write(wrongUpTo));
+        _services.Lane.Post(() => WriteMarker(wrongUpTo));
         _apply.Suspend(reason, message);
         _group.FetchState(sources, wrongUpTo);
+    }
+
+    private void WriteMarker(LogIndex wrongUpTo)
+    {
+        if (_marker.Write(wrongUpTo) is { } failure)
+        {
+            _services.Failure.ReportNotice(
+                _id,
+                $"The state of {_id} has diverged, and the divergence marker could not be written. Don't restart "
+                    + $"this node until its state is replaced, or it may serve the diverged state. {failure}"
+            );
+        }
     }
 
     private void DeleteMarker()

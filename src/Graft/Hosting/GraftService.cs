@@ -353,8 +353,9 @@ internal sealed partial class GraftService(
             LogLevel.Warning,
             "This node bootstrapped cluster {Cluster} and is the only member. To add other instances, start them "
                 + "with the setting Graft:Join:0={Address}. If this node was meant to join an existing cluster, "
-                + "there are now two separate clusters, and each runs all work. In that case, stop this node, "
-                + "delete {Directory}, and restart the node with Graft:Join:0 set to the address of an existing member."
+                + "there are now two separate clusters, and both run every leader task and scheduled job. In that "
+                + "case, stop this node, delete {Directory}, and restart the node with Graft:Join:0 set to the "
+                + "address of an existing member."
         )]
         internal static partial void Founded(
             ILogger logger,

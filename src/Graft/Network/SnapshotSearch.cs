@@ -134,7 +134,9 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
         try
         {
             CallReply reply = await endpoint.CallAsync(node, method, group, body, CallTimeout, hops: 0, cancellation);
-            return reply.Status == ReplyStatus.Done ? reply.Body : null;
+
+            // A bare null would be converted through byte[] to empty memory, which callers take for success.
+            return reply.Status == ReplyStatus.Done ? reply.Body : default(ReadOnlyMemory<byte>?);
         }
         catch (CallException)
         {

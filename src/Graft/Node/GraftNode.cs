@@ -95,6 +95,8 @@ public sealed partial class GraftNode : IAsyncDisposable
 
     internal NodeRuntime Runtime => _runtime;
 
+    internal NodeNetwork NodeNetwork => _network;
+
     /// <inheritdoc cref="NodeAddresses.Name"/>
     internal string? Name => _addresses.Name;
 

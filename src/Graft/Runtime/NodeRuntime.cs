@@ -308,7 +308,9 @@ internal sealed partial class NodeRuntime : INodeFailure
                 }
                 else
                 {
-                    _notes.Add($"{id} is in the log, and this program has no state machine for it. It stays as it is.");
+                    _notes.Add(
+                        $"{id} is in the log, but the application has no state machine for it. Its data is kept."
+                    );
                 }
             }
         }

@@ -16,6 +16,8 @@ namespace Graft;
 /// </remarks>
 internal sealed partial class NodeEvents : Actor
 {
+    private const int TopicLength = 40;
+
     private static readonly TimeSpan QuietMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QuietMax = TimeSpan.FromSeconds(64);
 
@@ -23,7 +25,7 @@ internal sealed partial class NodeEvents : Actor
     private readonly NodeId _node;
     private readonly NodeClock _clock;
     private readonly Lock _gate = new();
-    private readonly Dictionary<(int Id, NetworkEventKind? Kind, NodeId? Peer), Suppression> _storms = [];
+    private readonly Dictionary<EventKey, Suppression> _storms = [];
     private List<Action<ILogger>> _lines = [];
     private List<Action<ILogger>> _writing = [];
 
@@ -124,9 +126,15 @@ internal sealed partial class NodeEvents : Actor
     /// <param name="shortage">The under-replicated entries, or null if the shortage is over.</param>
     internal void CopiesChanged(GroupId group, CopyShortage? shortage)
     {
-        if (RateLimit(shortage is null ? 1218 : 1217) is not { } omitted)
+        if (RateLimit(new EventKey(shortage is null ? 1218 : 1217, Group: group)) is not { } omitted)
         {
             return;
+        }
+
+        if (shortage is null)
+        {
+            // Always log the next shortage, so that the last message never claims enough copies during a shortage.
+            EndSuppression(new EventKey(1217, Group: group));
         }
 
         string since = Since(omitted);
@@ -139,7 +147,10 @@ internal sealed partial class NodeEvents : Actor
 
     internal void Noted(GroupId group, string message)
     {
-        if (RateLimit(1220) is { } omitted)
+        // Many notices occur only once, so only a notice of the same kind may suppress one. The first letters identify
+        // the kind, whichever indexes the message contains.
+        string topic = string.Concat(message.Where(char.IsAsciiLetter).Take(TopicLength));
+        if (RateLimit(new EventKey(1220, Group: group, Topic: topic)) is { } omitted)
         {
             Write(logger => Log.Noted(logger, _node, group, message, Since(omitted)));
         }
@@ -237,10 +248,12 @@ internal sealed partial class NodeEvents : Actor
 
     // Returns the number of events suppressed since the last one that was logged, or null if this one is suppressed
     // too.
-    private long? RateLimit(int eventId, NetworkEventKind? kind = null, NodeId? peer = null)
+    private long? RateLimit(int eventId, NetworkEventKind? kind = null, NodeId? peer = null) =>
+        RateLimit(new EventKey(eventId, kind, peer));
+
+    private long? RateLimit(EventKey id)
     {
         Instant now = _clock.Now;
-        (int, NetworkEventKind?, NodeId?) id = (eventId, kind, peer);
         lock (_gate)
         {
             if (!_storms.TryGetValue(id, out Suppression storm))
@@ -264,6 +277,18 @@ internal sealed partial class NodeEvents : Actor
         }
     }
 
+    private void EndSuppression(EventKey id)
+    {
+        Instant now = _clock.Now;
+        lock (_gate)
+        {
+            if (_storms.TryGetValue(id, out Suppression storm) && now < storm.Until)
+            {
+                _storms[id] = storm with { Until = now };
+            }
+        }
+    }
+
     private static string Since(long omitted) =>
         omitted == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" Similar messages suppressed: {omitted}.");
 
@@ -276,6 +301,15 @@ internal sealed partial class NodeEvents : Actor
 
         Schedule();
     }
+
+    /// <summary>Identifies the events that share a rate limit.</summary>
+    private readonly record struct EventKey(
+        int Id,
+        NetworkEventKind? Kind = null,
+        NodeId? Peer = null,
+        GroupId? Group = null,
+        string? Topic = null
+    );
 
     /// <param name="Until">The time until which events are suppressed.</param>
     /// <param name="Quiet">The length of the current suppression interval.</param>

@@ -103,7 +103,14 @@ public sealed class HranaBatchTests : IAsyncDisposable
         Assert.Equal(entries, string.Join(' ', seen));
     }
 
-    private async Task<string> RunAsync(string steps)
+    [Fact]
+    public async Task A_transaction_can_be_rolled_back_after_the_response_is_full()
+    {
+        Assert.Equal("ok RESPONSE_TOO_LARGE ok", await RunAsync("BEGIN | SELECT 1 | ROLLBACK", isFull: true));
+        Assert.Equal("BEGIN | ROLLBACK", string.Join(" | ", _connection.Calls));
+    }
+
+    private async Task<string> RunAsync(string steps, bool isFull = false)
     {
         List<string> outcomes = [];
         HranaStep[] read = [.. steps.Split(" | ").Select(Read)];
@@ -111,7 +118,7 @@ public sealed class HranaBatchTests : IAsyncDisposable
             StepOutcome outcome in HranaBatch.RunAsync(
                 _connection,
                 read,
-                static () => false,
+                () => isFull,
                 TestContext.Current.CancellationToken
             )
         )

@@ -54,6 +54,28 @@ public sealed class DigestTests
         );
 
     [Fact]
+    public void A_failure_to_write_the_divergence_marker_is_logged() =>
+        Play(
+            async (world, _, _) =>
+            {
+                var log = new TestLog();
+                world.Configure += (name, options) => options.Logger = name == "b" ? log : null;
+                await world.StartThreeAsync();
+                await MemoryCluster.WriteAsync(world.Leader, "one");
+                await world.World.UntilAsync(() => world.Machines["b"].Applied.Count == 1, "it's applied");
+                world.Disks["b"].CreateDirectory(DivergenceMarker.PathOf(GraftNode.DefaultGroup));
+                world.Machines["b"].Applied[0] = "bent";
+
+                await MemoryCluster.WriteAsync(world.Leader, "two");
+                await world.World.DelayAsync(Interval * 2);
+
+                Assert.Contains(log.Lines, static line =>
+                    line.Text.Contains("marker could not be written", StringComparison.Ordinal)
+                );
+            }
+        );
+
+    [Fact]
     public void A_diverged_leader_hands_over_and_writes_continue() =>
         Play(
             async (world, _, _) =>

@@ -250,6 +250,44 @@ public sealed class TelemetryTests
         });
 
     [Fact]
+    public void A_notice_is_suppressed_only_by_one_of_its_kind_and_group() => TestCluster.Play(1, async cluster =>
+        {
+            var log = new TestLog();
+            cluster.Nodes[0].Logger = log;
+            await cluster.StartAllAsync();
+            NodeEvents events = cluster.Leader.Runtime.Events!;
+
+            events.Noted(TestCluster.Group, "Failed to fetch snapshot 7.");
+            events.Noted(TestCluster.Group, "Failed to fetch snapshot 8.");
+            events.Noted(TestCluster.Group, "The log continues without an index gap.");
+            events.Noted(new GroupId(99), "The log continues without an index gap.");
+            await cluster.DelayAsync(10);
+
+            Assert.Equal(3, log.Count(1220));
+        });
+
+    [Fact]
+    public void A_shortage_of_copies_that_returns_is_logged_again() => TestCluster.Play(1, async cluster =>
+        {
+            var log = new TestLog();
+            cluster.Nodes[0].Logger = log;
+            await cluster.StartAllAsync();
+            NodeEvents events = cluster.Leader.Runtime.Events!;
+
+            for (int change = 0; change < 9; change++)
+            {
+                events.CopiesChanged(TestCluster.Group, change % 2 == 0 ? default(CopyShortage) : null);
+            }
+
+            await cluster.DelayAsync(10);
+
+            Assert.Equal(
+                [1217, 1218, 1217],
+                log.Lines.Select(static line => line.Id).Where(static id => id is 1217 or 1218)
+            );
+        });
+
+    [Fact]
     public void Link_changes_are_logged_with_node_names_and_ids() =>
         MemoryCluster.Play(async world =>
         {

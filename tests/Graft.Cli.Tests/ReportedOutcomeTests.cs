@@ -1,0 +1,71 @@
+using System.Text.Json;
+using Graft.Network;
+using Graft.Server;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests that imports and backups report what happened to the data.</summary>
+public sealed class ReportedOutcomeTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    // Both files are larger than a batch. The second is also too large for one request, and is uploaded.
+    [Theory]
+    [InlineData(7, 7)]
+    [InlineData(12, 6)]
+    public async Task A_dump_with_a_bad_statement_is_not_partly_imported(int rows, int exitCode)
+    {
+        await using GraftServer server = await StartAsync();
+        string peer = server.Address.ToString();
+        string dump = Path.Combine(_directory, "dump.sql");
+        string inserts = string.Concat(
+            Enumerable.Repeat($"INSERT INTO imported VALUES ('{new string('x', 100_000)}');\n", rows)
+        );
+        await File.WriteAllTextAsync(
+            dump,
+            $"PRAGMA foreign_keys=OFF;\nCREATE TABLE imported(a);\n{inserts}INSERT INTO missing VALUES (1);\n",
+            TestContext.Current.CancellationToken
+        );
+
+        await new TestTerminal().ExpectAsync(exitCode, "import", dump, "-c", peer);
+
+        TestTerminal read = await new TestTerminal().ExpectAsync(7, "query", "SELECT 1 FROM imported", "-c", peer);
+        Assert.Contains("no such table: imported", read.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_stale_backup_reports_the_index_of_the_node_that_sent_it()
+    {
+        await using GraftServer server = await StartAsync();
+        string peer = server.Address.ToString();
+        await new TestTerminal().ExpectAsync(0, "command", "CREATE TABLE t(a)", "-c", peer);
+        string file = Path.Combine(_directory, "copy.db");
+
+        TestTerminal backup = await new TestTerminal().ExpectAsync(
+            0,
+            "backup",
+            file,
+            "--stale-ok",
+            "--json",
+            "-c",
+            peer
+        );
+
+        using var report = JsonDocument.Parse(backup.Out);
+        Assert.InRange(report.RootElement.GetProperty("index").GetUInt64(), 2UL, server.Node.Group().Applied.Value);
+    }
+
+    private async Task<GraftServer> StartAsync() =>
+        await GraftServer.StartAsync(
+            new ServerOptions
+            {
+                DataDirectory = Path.Combine(_directory, "node"),
+                Listen = new NodeAddress("127.0.0.1", 0),
+                Found = true,
+                ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+            },
+            TestContext.Current.CancellationToken
+        );
+}
