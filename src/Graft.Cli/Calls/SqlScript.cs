@@ -108,8 +108,8 @@ internal static class SqlScript
     }
 
     /// <summary>
-    /// Whether the statement appears to change every row of a table: it starts with <c>DELETE</c> or <c>UPDATE</c>, and
-    /// has no <c>WHERE</c> or <c>LIMIT</c>, not even in a subquery.
+    /// Whether the statement appears to change every row of a table: a <c>DELETE</c> or <c>UPDATE</c> with no
+    /// <c>WHERE</c> or <c>LIMIT</c> outside its subqueries.
     /// </summary>
     internal static bool ChangesEverything(string text)
     {

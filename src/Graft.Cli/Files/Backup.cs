@@ -8,8 +8,8 @@ namespace Graft.Cli;
 /// <param name="Database">The backup file.</param>
 /// <param name="Node">The node that served the backup.</param>
 /// <param name="Index">
-/// A log index of the default group, read before the download. A backup of that group contains every write up to this
-/// index, unless a stale backup came from a node that is further behind.
+/// A log index of the default group, up to which a backup of that group contains every write. Zero for a stale backup
+/// from a node that reports no index.
 /// </param>
 /// <param name="Hash">The SHA-256 of the file.</param>
 internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong Index, string Hash)

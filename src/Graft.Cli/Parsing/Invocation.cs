@@ -223,7 +223,7 @@ internal sealed class Invocation
     /// <param name="target">The address or context name.</param>
     /// <param name="isSameCluster">
     /// Whether the address is another member of this cluster. If not, this command's credential, TLS and context flags
-    /// are not passed on. Credentials from environment variables and configuration files can still apply.
+    /// are not passed on, and only a context's credentials apply.
     /// </param>
     /// <exception cref="FailureException">The target is neither an address nor a context.</exception>
     internal Invocation ForTarget(string target, bool isSameCluster)

@@ -10,8 +10,8 @@ internal static class HranaBatch
     /// <param name="connection">The connection to run them on.</param>
     /// <param name="steps">The steps.</param>
     /// <param name="isFull">
-    /// Returns whether the response is too large for more rows. After that, only steps for which the client wants no
-    /// rows (<see cref="HranaStatement.WantsRows"/>) still run.
+    /// Returns whether the response is too large for more rows. After that, only steps that return no rows
+    /// (<see cref="MayReturnRows"/>) still run.
     /// </param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>The outcome of each step.</returns>
