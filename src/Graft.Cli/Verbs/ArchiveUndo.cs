@@ -13,9 +13,6 @@ namespace Graft.Cli;
 /// </summary>
 internal static class ArchiveUndo
 {
-    // A node's size limit for one SQL script (docs/reference/limits.md).
-    private const long SqlBytesMax = 256L * 1024 * 1024;
-
     // Retries are needed because other clients can write between the comparison and the upload.
     private const int AttemptsMax = 10;
 
@@ -88,7 +85,7 @@ internal static class ArchiveUndo
                     isStale: false,
                     cancellation
                 );
-                UndoPlan plan = Plan(request, sql, cancellation);
+                UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
                 if (run.Typed.GetValue(dryRun) || !plan.HasChanges)
                 {
@@ -100,7 +97,6 @@ internal static class ArchiveUndo
                     return run.Typed.GetValue(dryRun) ? 0 : ExitCodeOf(plan, archive, entryIndex);
                 }
 
-                ThrowIfTooLong(archive, entryIndex, sql);
                 await ConfirmAsync(run, text, isGiven: text == confirmed || run.Typed.GetValue(yes), cancellation);
                 confirmed = text;
                 ulong index;
@@ -271,12 +267,23 @@ internal static class ArchiveUndo
             );
     }
 
-    private static UndoPlan Plan(UndoRequest request, string sql, CancellationToken cancellation)
+    private static UndoPlan Plan(UndoRequest request, string sql, string restore, CancellationToken cancellation)
     {
         try
         {
             using FileStream output = File.Create(sql, 1 << 16);
             return UndoPlanner.Plan(request, output, cancellation);
+        }
+        catch (DatabaseFileException failed) when (failed.InnerException is UndoTooLargeException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "too many rows to restore in one transaction")
+                {
+                    Facts = [$"a node accepts an SQL script of at most {Words.Bytes(request.BytesMax)}"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [restore],
+                }
+            );
         }
         catch (Exception failed) when (failed is DatabaseFileException or IOException)
         {
@@ -354,8 +361,8 @@ internal static class ArchiveUndo
             yield return $"{Words.Count(table.Added, "row")} inserted by the write will be kept";
             if (table.Inserted > 0)
             {
-                yield return "if the write changed keys, the inserted rows are the deleted rows under their new keys. "
-                    + "Delete them after the undo";
+                yield return "if the write changed keys along with other values, the inserted rows are the deleted "
+                    + "rows under their new keys. Delete them after the undo";
             }
         }
 
@@ -369,7 +376,7 @@ internal static class ArchiveUndo
             yield return $"{Words.Count(table.Inserted, "deleted row")} will be restored"
                 + (
                     table.NewRowIds.Count > 0
-                        ? $", {Words.Number(table.NewRowIds.Count)} with a new rowid; restored references will follow"
+                        ? $", {Words.Number(table.NewRowIds.Count)} with a new rowid; only declared foreign keys follow"
                         : ""
                 );
         }
@@ -389,25 +396,6 @@ internal static class ArchiveUndo
             Hints = ["add --dry-run to see the plan, or --yes to apply it"],
         };
         await ConfirmationPrompt.ConfirmAsync(run, $"{plan}Restore these rows?", refusal, cancellation);
-    }
-
-    private static void ThrowIfTooLong(OpenArchive archive, LogIndex entryIndex, string sql)
-    {
-        if (new FileInfo(sql).Length is > SqlBytesMax and var length)
-        {
-            throw new FailureException(
-                new Failure(FailureCode.Refused, "too many rows to restore in one transaction")
-                {
-                    Facts =
-                    [
-                        $"the SQL script is {Words.Bytes(length)}, but a node accepts at most "
-                            + $"{Words.Bytes(SqlBytesMax)}",
-                    ],
-                    Outcome = Outcome.NotApplied,
-                    Hints = [RestoreCommand(archive, entryIndex)],
-                }
-            );
-        }
     }
 
     private static string Json(string kind, FoundWrite write, UndoPlan plan, ulong? index) =>

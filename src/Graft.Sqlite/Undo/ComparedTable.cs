@@ -5,6 +5,8 @@ namespace Graft.Sqlite;
 /// <summary>Compares one table across the databases from before the write, after the write, and now.</summary>
 internal sealed class ComparedTable
 {
+    private const int BriefLengthMax = 100;
+
     private readonly UndoDatabase _database;
     private readonly Lazy<(long RowId, string Condition)?> _survivor;
 
@@ -55,6 +57,9 @@ internal sealed class ComparedTable
     /// </summary>
     internal (long RowId, string Condition)? Survivor => _survivor.Value;
 
+    /// <summary>The lowest rowid that the undo of a later write put back. Such a row is not a survivor.</summary>
+    internal long? LowestReinserted { get; init; }
+
     /// <summary>A condition that is true if the columns have exactly these values, whatever their collation.</summary>
     internal static string HasValues(IEnumerable<KeyValuePair<string, string>> values) =>
         All(
@@ -95,6 +100,28 @@ internal sealed class ComparedTable
     internal string Matches(Dictionary<string, string> values) =>
         HasValues(values.Where(pair => Now!.Stored.Contains(pair.Key) && !IsHidden(pair.Key)));
 
+    /// <summary>
+    /// Like <see cref="Matches"/>, but compares only the length and both ends of a long value. This suffices to notice
+    /// that a row was replaced after the plan, and keeps the script small.
+    /// </summary>
+    internal string Resembles(Dictionary<string, string> values)
+    {
+        List<string> conditions = [Matches(values.Where(static p => p.Value.Length <= BriefLengthMax).ToDictionary())];
+        foreach ((string column, string value) in values)
+        {
+            if (value.Length > BriefLengthMax && Now!.Stored.Contains(column))
+            {
+                string[] digest = _database.Literals($"SELECT {Digest("v")} FROM (SELECT {value} AS v)").First();
+                conditions.Add($"({Digest(column)}) IS ({string.Join(',', digest)})");
+            }
+        }
+
+        return All(conditions);
+
+        static string Digest(string of) =>
+            $"length(CAST({of} AS BLOB)),substr(CAST({of} AS BLOB),1,16),substr(CAST({of} AS BLOB),-16)";
+    }
+
     /// <summary>A condition that no client has written a row since it had these values.</summary>
     internal string IsUnchanged(Dictionary<string, string> values) =>
         All([
@@ -111,8 +138,52 @@ internal sealed class ComparedTable
             ? $"({string.Join(" OR ", unique.Select(static pair => HasValues([pair])))})"
             : null;
 
-    /// <summary>Whether AUTOINCREMENT has kept SQLite from assigning a rowid again since the write.</summary>
-    internal bool IsReserved(long rowId) => After?.Sequence >= rowId && Now!.Sequence >= After.Sequence;
+    /// <summary>Whether the AUTOINCREMENT sequence was past a rowid after the write, and still is.</summary>
+    internal bool IsInSequence(long rowId) => After?.Sequence >= rowId && Now!.Sequence >= After.Sequence;
+
+    /// <summary>
+    /// Whether AUTOINCREMENT has kept SQLite from assigning a rowid again since the write. A migration that copies the
+    /// table resets the sequence to the highest remaining rowid.
+    /// </summary>
+    internal bool IsReserved(long rowId) =>
+        IsInSequence(rowId)
+        && Now!.SchemaRow == After!.SchemaRow
+        && Now.Stored.Take(After.Stored.Count).SequenceEqual(After.Stored);
+
+    /// <summary>Returns the rows whose other values the write moved to another key, where they still are.</summary>
+    internal UndoRow[] FindRekeyedRows()
+    {
+        if (Plan.Added == 0 || !IsComparable || !Rows.Values.Any(static row => row.IsDeleted))
+        {
+            return [];
+        }
+
+        // With overlapping keys, as in SET id=id-1, most of the moved rows look updated.
+        string[] columns = [.. Before.Stored.Except(Identity).Intersect(After!.Stored).Take(200)];
+        return Twins("1").Length == 0 ? [] : Twins(Same(Before, "b", After, "a"));
+
+        string Values(string row) => string.Join("||','||", columns.Select(c => $"quote({row}.{c})").Append("''"));
+
+        UndoRow[] Twins(string isOld) =>
+            [
+                .. _database
+                    .Literals(
+                        $"SELECT {string.Join(',', Identity)} FROM {Before.From} AS o WHERE {Values("o")} IN "
+                            + $"(SELECT {Values("a")} FROM {After.From} AS a WHERE NOT EXISTS (SELECT 1 FROM "
+                            + $"{Before.From} AS b WHERE {SameKey("b", "a")} AND {isOld}) "
+                            + $"AND EXISTS (SELECT 1 FROM {Now!.From} AS n WHERE {SameKey("n", "a")}))"
+                    )
+                    .Select(key => Rows.GetValueOrDefault(NameOf(key)))
+                    .OfType<UndoRow>(),
+            ];
+    }
+
+    /// <summary>Whether most rows that existed before the write still have their value in a column.</summary>
+    internal bool HasKeptValues(string column) =>
+        _database.IsTrue(
+            $"(SELECT avg(b.{column} IS n.{column}) FROM {Before.From} AS b JOIN {Now!.From} AS n "
+                + $"ON {SameKey("n", "b")} WHERE coalesce(b.{column},n.{column}) NOT NULL)>0.5"
+        );
 
     /// <summary>Fills <see cref="Rows"/>, and counts the rows that the write inserted.</summary>
     /// <param name="rowsMax">The number of rows after which the comparison stops.</param>
@@ -141,7 +212,7 @@ internal sealed class ComparedTable
         {
             foreach (string[] key in _database.Literals(query).TakeWhile(_ => Rows.Count <= rowsMax))
             {
-                Rows.Add(NameOf(key), new UndoRow(this, key, isDeleted));
+                Rows.Add(_database.Retain(NameOf(key)), new UndoRow(this, key, isDeleted));
             }
         }
     }
@@ -190,7 +261,8 @@ internal sealed class ComparedTable
         if (
             _database.Integer(
                 $"SELECT a.{rowId} FROM {After.From} AS a JOIN {Now.From} AS n ON n.{rowId}=a.{rowId} "
-                    + $"WHERE {same} ORDER BY a.{rowId} DESC LIMIT 1"
+                    + $"WHERE ({same}) AND a.{rowId}<{Literal(LowestReinserted ?? long.MaxValue)} "
+                    + $"ORDER BY a.{rowId} DESC LIMIT 1"
             )
             is not { } highest
         )
@@ -200,6 +272,6 @@ internal sealed class ComparedTable
 
         string[] key = [Literal(highest)];
         Dictionary<string, string> values = Read(After, key)!;
-        return (highest, Exists(key, $"({Matches(values)} OR {HasUniqueText(values) ?? "0"})"));
+        return (highest, Exists(key, $"({Resembles(values)} OR {HasUniqueText(values) ?? "0"})"));
     }
 }

@@ -9,7 +9,12 @@ namespace Graft.Sqlite;
 /// A key that the application chose identifies a row. A rowid that SQLite may have reused does not, so such a parent
 /// counts as the same row only with further evidence (<see cref="IdentityOf"/>).
 /// </remarks>
-internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> tables, bool enforcesKeys)
+internal sealed class RowOwnership(
+    UndoDatabase database,
+    UndoJournal journal,
+    List<ComparedTable> tables,
+    bool enforcesKeys
+)
 {
     // The number of rowids that concurrent inserts can use up between the plan and the script without failing it.
     private const long ConcurrentInsertsMax = 100_000;
@@ -28,11 +33,14 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
     {
         ComparedTable[] changed = [.. tables.Where(static table => table.Rows.Count > 0 && table.IsComparable)];
         Array.ForEach(changed, FindChangedColumns);
+        var replacements = new ReplacedRows(database, _keys, _tables);
+        Array.ForEach(changed, replacements.Find);
         foreach (UndoForeignKey key in _keys)
         {
             if (_tables.GetValueOrDefault(key.Child) is { IsComparable: true } child && key.ChildNow is not null)
             {
                 FindParents(key, child);
+                CheckUnchangedReferences(key, child);
             }
 
             if (_tables.GetValueOrDefault(key.Parent) is { IsComparable: true } parent && key.ChildNow is not null)
@@ -44,13 +52,21 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
         Array.ForEach(changed, PinSharedColumns);
         Array.ForEach(changed, ChooseRowIds);
         Array.ForEach(changed, FindPresentRows);
+        new UndeclaredReferences(database, _keys, tables).Protect();
+        var checks = new Dictionary<UndoRow, (string Condition, bool IsTrue)>();
         foreach ((UndoRow row, UndoRow parent, string reason) in _dependencies)
         {
             row.DependOn(parent, reason);
+            parent.IsRequired |= parent.MayBeReplaced;
             if (parent.Action is UndoAction.Present or UndoAction.RestoredEarlier)
             {
-                string same = HasOldValues(parent);
-                Demand(row, same, database.IsTrue(same), Ambiguous(parent.Table));
+                if (!checks.TryGetValue(parent, out (string Condition, bool IsTrue) same))
+                {
+                    string brief = database.Retain(HasOldValues(parent, isBrief: true));
+                    checks[parent] = same = (brief, database.IsTrue(HasOldValues(parent)));
+                }
+
+                row.Demand(same.Condition, same.IsTrue, Ambiguous(parent.Table));
             }
         }
     }
@@ -58,7 +74,7 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
     /// <summary>Expressions for values that a table's new rowids must exceed.</summary>
     internal IEnumerable<string> RowIdFloors(ComparedTable table)
     {
-        yield return Literal(table.Rows.Values.Max(static row => IntegerOf(row.Key[0]) ?? 0));
+        yield return Literal(table.Rows.Values.Max(static row => IntegerOf(row.Key[^1]) ?? 0));
         if (table.Now!.Sequence is not null)
         {
             yield return $"(SELECT seq FROM sqlite_sequence WHERE name={SqlLiteral.Of(table.Name)} COLLATE NOCASE)";
@@ -67,7 +83,7 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
         // A new rowid must not adopt orphans.
         foreach (UndoForeignKey key in _keys.Where(key => !enforcesKeys && key.Parent == RawText.Key(table.Name)))
         {
-            if (key.ChildNow is { } child && key.To.SequenceEqual(table.Before.Key))
+            if (key.ChildNow is { } child && key.To.SequenceEqual([table.Before.RowId!]))
             {
                 string highest = $"SELECT max(CAST({key.From[0]} AS INTEGER)) FROM";
                 yield return $"({highest} {child.From})";
@@ -82,19 +98,8 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
     private static string Ambiguous(ComparedTable parent) =>
         $"its parent row in {parent.Name} was changed or replaced later, so the owner is ambiguous";
 
-    private static void Demand(UndoRow row, string condition, bool isTrue, string reason)
-    {
-        row.Preconditions = [.. row.Preconditions, condition];
-        if (!isTrue)
-        {
-            row.Skip(reason);
-        }
-    }
-
-    private static bool Changes(UndoRow row, string[] columns) => row.IsDeleted || row.Changed.Intersect(columns).Any();
-
     // A condition that the current table has the row, with the rowids that an earlier undo assigned.
-    private static string HasOldValues(UndoRow row)
+    private static string HasOldValues(UndoRow row, bool isBrief = false)
     {
         ComparedTable table = row.Table;
         Dictionary<string, string> values = table.Read(table.Before, row.Key)!;
@@ -106,11 +111,17 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             }
         }
 
-        return table.Exists([.. table.Identity.Select(column => values[column])], table.Matches(values));
+        string same = isBrief ? table.Resembles(values) : table.Matches(values);
+        return table.Exists([.. table.Identity.Select(column => values[column])], same);
     }
 
     private void FindChangedColumns(ComparedTable table)
     {
+        foreach (UndoRow row in table.FindRekeyedRows())
+        {
+            row.Skip("the write may have changed its key, so restoring it could duplicate it");
+        }
+
         foreach (UndoRow row in table.Rows.Values.Where(static row => !row.IsDeleted))
         {
             Dictionary<string, string> before = table.Read(table.Before, row.Key)!;
@@ -129,6 +140,10 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             if (!row.Changed.Intersect(table.Columns).Any())
             {
                 row.Skip("the changed columns no longer exist");
+            }
+            else if (journal.LaterRowIdOf(table, row.Key) is { } moved)
+            {
+                row.Skip($"it was deleted by a later write, whose undo gave it the new rowid {Literal(moved)}");
             }
             else if (!database.IsTrue(table.Exists(row.Key, table.IsUnchanged(after))))
             {
@@ -151,9 +166,9 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
         }
 
         ComparedTable? table = _tables.GetValueOrDefault(key.Parent);
-        bool mayCascade = table?.Restored.Any(row => !row.IsDeleted && Changes(row, key.To)) == true;
+        bool mayCascade = table?.Restored.Any(row => !row.IsDeleted && row.Changes(key.To)) == true;
         var parents = new Dictionary<string, Parent>(StringComparer.Ordinal);
-        foreach (UndoRow row in child.Rows.Values.Where(row => Changes(row, key.From)))
+        foreach (UndoRow row in child.Rows.Values.Where(row => row.Changes(key.From)))
         {
             row.IsRequired |= mayCascade && !row.IsDeleted;
             if (ValuesOf(key, child, row.Key) is not { } values)
@@ -170,7 +185,7 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             row.References = [.. row.References, .. key.From.Zip(key.To, (from, to) => (from, parent.Row, to))];
             if (parent.Row is null)
             {
-                Demand(row, parent.Condition, parent.IsTrue, parent.Reason);
+                row.Demand(parent.Condition, parent.IsTrue, parent.Reason);
             }
             else
             {
@@ -178,6 +193,73 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             }
         }
     }
+
+    // A newer row can have the key and the values of an updated row. A replaced parent gives it away.
+    private void CheckUnchangedReferences(UndoForeignKey key, ComparedTable child)
+    {
+        if (
+            !key.From.All(child.Before.Has)
+            || key.ParentNow is null
+            || _tables.GetValueOrDefault(key.Parent) is not { IsComparable: true } table
+        )
+        {
+            return;
+        }
+
+        bool isInKey = key.From.Intersect(child.Before.Key).Any();
+        bool hasReplacements = table.Rows.Values.Any(static row => row.MayBeReplaced);
+        var parents = new Dictionary<string, Parent>(StringComparer.Ordinal);
+        foreach (
+            UndoRow row in child.Rows.Values.Where(row =>
+                row.Action is UndoAction.Restore or UndoAction.Present && !row.Changes(key.From)
+            )
+        )
+        {
+            bool isDoubtful = isInKey || MayBeNewer(row);
+            if (!(isDoubtful || hasReplacements) || ValuesOf(key, child, row.Key) is not { } values)
+            {
+                continue;
+            }
+
+            string isParent = key.IsParentOf(values);
+            if (!parents.TryGetValue(isParent, out Parent? parent))
+            {
+                // An orphan has no other owner.
+                string isOrphan = $"NOT EXISTS (SELECT 1 FROM {key.ParentNow.From} WHERE {isParent})";
+                parent = FindParent(key, isParent, []);
+                parents[isParent] = parent = parent with
+                {
+                    Condition = $"{isOrphan} OR {parent.Condition}",
+                    IsTrue = parent.IsTrue || database.IsTrue(isOrphan),
+                };
+            }
+
+            if (parent.Row is { MayBeReplaced: true } && row.Action == UndoAction.Restore)
+            {
+                _dependencies.Add((row, parent.Row, parent.Reason));
+            }
+            else if (isDoubtful && parent.Row is null)
+            {
+                row.Demand(parent.Condition, parent.IsTrue, Ambiguous(table));
+            }
+            else if (
+                parent.Row
+                is { MustMove: true }
+                    or { MayBeReplaced: true, Action: UndoAction.Restore or UndoAction.Skip }
+            )
+            {
+                row.Demand("0", isTrue: false, Ambiguous(table));
+            }
+        }
+    }
+
+    // Whether only equal values suggest that the current row with this rowid is the row that the write updated.
+    private static bool MayBeNewer(UndoRow row) =>
+        row.Table is { Before.IsKeyedByRowId: true } table
+        && IntegerOf(row.Key[0]) is { } rowId
+        && !table.IsReserved(rowId)
+        && !(table.Survivor?.RowId > rowId)
+        && table.HasUniqueText(table.Read(table.After, row.Key)!) is null;
 
     // Returns a row's reference before the write; null if it references nothing.
     private string[]? ValuesOf(UndoForeignKey key, ComparedTable child, string[] row)
@@ -211,33 +293,58 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             return Check("0", $"its parent table {table.Name} was dropped or altered later");
         }
 
-        if (table.Rows.GetValueOrDefault(table.NameOf(identity)) is { } row && Changes(row, key.To))
+        string unrestorable = $"its parent row in {table.Name} can't be restored";
+        if (
+            table.Rows.GetValueOrDefault(table.NameOf(identity)) is { } row
+            && (row.Changes(key.To) || row.MayBeReplaced)
+        )
         {
-            return new(row, "", false, $"its parent row in {table.Name} can't be restored");
+            return new(row, "", false, unrestorable);
+        }
+
+        if (journal.LaterRowIdOf(table, identity) is { } rowId)
+        {
+            var moved = new UndoRow(table, identity, isDeleted: true)
+            {
+                Action = UndoAction.RestoredEarlier,
+                EarlierRowId = rowId,
+                MustMove = true,
+            };
+            return new(moved, "", false, unrestorable);
         }
 
         // A key that contains a reference, such as (order, line), is only as reliable as that reference.
-        List<string> conditions = [table.Exists(identity, $"{isParent} AND ({IdentityOf(table, identity)})")];
+        List<string> conditions = [IsSame(isBrief: true)];
+        bool isTrue = database.IsTrue(IsSame(isBrief: false));
         foreach (UndoForeignKey outer in _keys.Where(outer => outer.Child == key.Parent).Except(path))
         {
             if (
                 outer.From.Intersect(key.To).Any()
                 && outer.From.All(table.Before.Has)
                 && ValuesOf(outer, table, identity) is { } values
-                && FindParent(outer, outer.IsParentOf(values), [.. path, outer]) is { Row: null } owner
             )
             {
-                conditions.Add(owner.Condition);
+                Parent owner = FindParent(outer, outer.IsParentOf(values), [.. path, outer]);
+                conditions.Add(owner.Row is null ? owner.Condition : "1");
+                isTrue &= owner.Row is null ? owner.IsTrue : !owner.Row.MayBeReplaced && !owner.Row.MustMove;
             }
         }
 
-        return Check(All(conditions), database.IsTrue(exists) ? Ambiguous(table) : missing);
+        return new(
+            null,
+            database.Retain(All(conditions.Select(static c => $"({c})"))),
+            isTrue,
+            database.IsTrue(exists) ? Ambiguous(table) : missing
+        );
+
+        string IsSame(bool isBrief) =>
+            table.Exists(identity, $"{isParent} AND ({IdentityOf(table, identity, isBrief)})");
 
         Parent Check(string condition, string reason) => new(null, condition, database.IsTrue(condition), reason);
     }
 
     // A condition that the current row with this key is the row that had the key after the write.
-    private static string IdentityOf(ComparedTable table, string[] key)
+    private static string IdentityOf(ComparedTable table, string[] key, bool isBrief)
     {
         long rowId = IntegerOf(key[0]).GetValueOrDefault();
         if (table.Before.RowId is null || (table.Before.IsKeyedByRowId && table.IsReserved(rowId)))
@@ -247,13 +354,17 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
 
         // The old values count too, because an earlier undo may have restored them.
         Dictionary<string, string> after = table.Read(table.After, key)!;
+        Func<Dictionary<string, string>, string> matches = isBrief ? table.Resembles : table.Matches;
+
+        // A table that was emptied and filled again can seem to have a survivor, so different unique text outweighs it.
+        string? hasUniqueText = table.HasUniqueText(after);
         string?[] evidence =
         [
-            table.Matches(after),
-            table.Matches(table.Read(table.Before, key)!),
-            table.HasUniqueText(after),
+            matches(after),
+            matches(table.Read(table.Before, key)!),
+            hasUniqueText,
             !table.Before.IsKeyedByRowId ? $"{table.Before.RowId}={after[table.Before.RowId]}"
-            : table.Survivor is { } survivor && survivor.RowId > rowId ? survivor.Condition
+            : hasUniqueText is null && table.Survivor is { } survivor && survivor.RowId > rowId ? survivor.Condition
             : null,
         ];
         return string.Join(" OR ", evidence.OfType<string>().Distinct(StringComparer.Ordinal));
@@ -296,43 +407,15 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             {
                 row.Skip($"a newer row of {key.Child} references its rowid, so the owner is ambiguous");
             }
-
-            ProtectChildrenOfReplacements(key, parent, child);
         }
 
-        foreach (UndoRow row in parent.Restored.Where(row => !row.IsDeleted && Changes(row, key.To)))
+        foreach (UndoRow row in parent.Restored.Where(row => !row.IsDeleted && row.Changes(key.To)))
         {
             RequireChildren(key, row, child);
         }
 
         IEnumerable<UndoRow> RowsOf(string query) =>
             database.Literals(query).Select(row => parent.Rows.GetValueOrDefault(parent.NameOf(row))).OfType<UndoRow>();
-    }
-
-    // If the write deleted a row and inserted another with the same rowid, the row looks updated. Reverting it would
-    // give the children of the new row to the old one.
-    private void ProtectChildrenOfReplacements(UndoForeignKey key, ComparedTable parent, ComparedTable? child)
-    {
-        string[] others = [.. parent.Before.Stored.Except(parent.Identity)];
-        bool mayReplace = others.Length > 1 || parent.Plan.Added > 0 || parent.Rows.Values.Any(static r => r.IsDeleted);
-        if (parent.Before.Sequence is not null || !mayReplace)
-        {
-            return;
-        }
-
-        string isOld = UndoForeignKey.Having(child?.Before, key.From) is { } before
-            ? $"EXISTS (SELECT 1 FROM {before.From} AS b WHERE "
-                + $"{All(before.Key.Concat(key.From).Select(static c => $"b.{c} IS c.{c}"))})"
-            : "0";
-        string query =
-            $"SELECT DISTINCT p.{key.To[0]} FROM {key.ChildNow!.From} AS c CROSS JOIN {key.ParentNow!.From} AS p "
-            + $"ON {key.Join} WHERE NOT {isOld}";
-        UndoRow[] suspects = [.. parent.Restored.Where(row => !row.IsDeleted && !others.Except(row.Changed).Any())];
-        HashSet<string> withNewChildren = suspects.Length == 0 ? [] : [.. database.Literals(query).Select(r => r[0])];
-        foreach (UndoRow row in suspects.Where(row => withNewChildren.Contains(row.Key[0])))
-        {
-            row.Skip($"the write may have replaced it, so the owner of newer rows of {key.Child} is ambiguous");
-        }
     }
 
     // Reverting a referenced column would update or orphan the children, so each must be reverted too.
@@ -350,7 +433,7 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             if (
                 child?.Rows.GetValueOrDefault(child.NameOf(identity))
                     is not { IsDeleted: false, Action: UndoAction.Restore } other
-                || !Changes(other, key.From)
+                || !other.Changes(key.From)
             )
             {
                 row.Skip(reason);
@@ -362,7 +445,7 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             count++;
         }
 
-        Demand(row, $"(SELECT count(*) {children})={Literal(count)}", isTrue: true, reason);
+        row.Demand($"(SELECT count(*) {children})={Literal(count)}", isTrue: true, reason);
     }
 
     // A column can't follow a new rowid if it is generated, or if it also references some other row.
@@ -378,6 +461,10 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
                     foreach (UndoRow source in sources.OfType<UndoRow>())
                     {
                         source.IsPinned = true;
+                        if (source.EarlierRowId is not null)
+                        {
+                            row.Skip($"it can't follow its parent row in {source.Table.Name} to a new rowid");
+                        }
                     }
                 }
             }
@@ -394,6 +481,7 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
         string rowId = table.Before.RowId!;
         long highest = database.Integer($"SELECT max({rowId}) FROM {table.Now.From}") ?? 0;
         UndoRow[] deleted = [.. table.Restored.Where(row => row.IsDeleted && row.SourceOf(rowId) == row)];
+        HashSet<long> assignable = AssignableRowIds.Find(database, table, deleted);
         bool areAllIdentical = table
             .Rows.Values.Where(static row => row.IsDeleted)
             .All(row => database.IsTrue(HasOldValues(row)));
@@ -402,7 +490,8 @@ internal sealed class RowOwnership(UndoDatabase database, List<ComparedTable> ta
             // If SQLite can't have assigned the rowid, the application chose it, and another one would be invented.
             long old = IntegerOf(row.Key[0])!.Value;
             bool isReusable =
-                table.Before.HasHiddenRowId || (old > 0 && !table.IsReserved(old) && !(table.Survivor?.RowId > old));
+                table.Before.HasHiddenRowId
+                || (assignable.Contains(old) && !table.IsInSequence(old) && !(table.Survivor?.RowId > old));
             if (!isReusable || highest > RowIdMax || old > Math.Max(highest, 0) + ConcurrentInsertsMax)
             {
                 continue;

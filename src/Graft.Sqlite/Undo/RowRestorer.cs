@@ -158,11 +158,8 @@ internal sealed class RowRestorer(
             {
                 { EarlierRowId: { } rowId } => Literal(rowId),
                 { MayMove: true } source => $"coalesce({journal.NewRowIdOf(source)},{old[column]})",
-
-                // A rowid that isn't the key is kept if possible. For NULL, SQLite assigns one.
-                _ when column == table.Before.RowId && !table.Before.IsKeyedByRowId =>
-                    $"(SELECT {old[column]} WHERE NOT EXISTS (SELECT 1 FROM {table.Quoted} WHERE "
-                        + $"{column}={old[column]}))",
+                _ when row.HasSpareRowId && column == table.Before.RowId =>
+                    $"coalesce({journal.NewRowIdOf(row)},{old[column]})",
                 _ => old[column],
             };
         }

@@ -114,6 +114,14 @@ internal sealed class SchemaChanges(UndoDatabase database)
             }
         }
 
+        if (table.IsComparable && table.Restored.Any() && ReusedNames(table) is { Length: > 0 } reused)
+        {
+            foreach (UndoRow row in table.Restored)
+            {
+                row.Skip($"{Describe(table, reused)} may have been renamed, and the name given to another column");
+            }
+        }
+
         string[] later = [.. missing.Where(column => table.After?.Has(column) != false)];
         if (later.Length > 0 && table.Restored.Any())
         {
@@ -121,16 +129,17 @@ internal sealed class SchemaChanges(UndoDatabase database)
         }
     }
 
-    /// <summary>Reports the indexes, triggers and views that the write dropped and that are still missing.</summary>
+    /// <summary>Reports the indexes, triggers and views that the write dropped or redefined.</summary>
     internal void ReportDroppedObjects(Func<string, UndoTablePlan> planOf)
     {
         string query =
             $"SELECT type, name, tbl_name, sql FROM {Before}.sqlite_master WHERE type<>'table' AND sql NOT NULL AND "
-            + $"{OfUser} AND name NOT IN (SELECT name FROM {After}.sqlite_master) "
+            + $"{OfUser} AND sql NOT IN (SELECT sql FROM {After}.sqlite_master WHERE sql NOT NULL) "
             + "AND sql NOT IN (SELECT sql FROM main.sqlite_master WHERE sql NOT NULL)";
         foreach (string[] found in database.Texts(query))
         {
-            planOf(found[2]).Omit($"the write dropped the {found[0]} {found[1]}, which undo doesn't create again");
+            string change = Exists(After, found[1]) ? "redefined" : "dropped";
+            planOf(found[2]).Omit($"the write {change} the {found[0]} {found[1]}, which undo doesn't create again");
         }
     }
 
@@ -164,6 +173,20 @@ internal sealed class SchemaChanges(UndoDatabase database)
             : hasRestoredContent ? "no trigger maintains this full-text index, so rebuild it after the undo"
             : shadow is not null && HasLostRows("*", TableShape.Quoted($"{table.Name}_{shadow}"), After) ? Lost
             : null;
+    }
+
+    // ALTER TABLE only appends columns. A column that now follows a newer one is therefore another column with the same
+    // name, unless its values show that a migration copied the table.
+    private static string[] ReusedNames(ComparedTable table)
+    {
+        (List<string> before, List<string> now) = (table.Before.Stored, table.Now!.Stored);
+        return
+        [
+            .. from column in table.Columns.Except(table.Identity)
+            let earlier = before.Take(before.IndexOf(column))
+            where now.Take(now.IndexOf(column)).Except(earlier).Any() && !table.HasKeptValues(column)
+            select column,
+        ];
     }
 
     private static string Describe(ComparedTable table, string[] columns) =>

@@ -10,17 +10,17 @@ internal sealed class TableVersion
 
     private readonly Dictionary<string, string> _names = new(StringComparer.Ordinal);
 
-    private TableVersion(UndoDatabase database, string schema, string name, string sql)
+    private TableVersion(UndoDatabase database, string schema, string name, string sql, string schemaRow)
     {
         string quoted = TableShape.Quoted(name);
-        (Sql, From) = (sql, $"{schema}.{quoted}");
+        (Sql, From, SchemaRow) = (sql, $"{schema}.{quoted}", schemaRow);
         var key = new SortedList<long, string>();
         foreach (string[] info in database.Texts($"PRAGMA {schema}.table_xinfo({quoted})"))
         {
             string column = Column(info[1]);
             _names[column] = info[1];
             (info[6] == "0" ? Stored : Generated).Add(column);
-            Defaults[column] = info[4].Length == 0 ? "NULL" : info[4];
+            Defaults[column] = DefaultOf(info[4]);
             if (UndoDatabase.IntegerOf(info[5]) is > 0 and long position)
             {
                 key.Add(position, column);
@@ -62,6 +62,9 @@ internal sealed class TableVersion
 
     internal string Sql { get; }
 
+    /// <summary>The rowid in the schema table. ALTER TABLE keeps it, but a copy of the table has another.</summary>
+    internal string SchemaRow { get; }
+
     /// <summary>The quoted name, qualified with the database.</summary>
     internal string From { get; }
 
@@ -94,18 +97,35 @@ internal sealed class TableVersion
     internal static TableVersion? Read(UndoDatabase database, string schema, string name) =>
         database
             .Texts(
-                $"SELECT name, sql FROM {schema}.sqlite_master WHERE type='table' AND rootpage>0 "
+                $"SELECT name, sql, rowid FROM {schema}.sqlite_master WHERE type='table' AND rootpage>0 "
                     + $"AND name={SqlLiteral.Of(name)} COLLATE NOCASE"
             )
             .FirstOrDefault()
             is { } found
-            ? new TableVersion(database, schema, found[0], found[1])
+            ? new TableVersion(database, schema, found[0], found[1], found[2])
             : null;
 
     internal bool Has(string column) => _names.ContainsKey(column);
 
     /// <summary>Returns a column's name as declared.</summary>
     internal string NameOf(string column) => _names[column];
+
+    // SQLite reads an identifier after DEFAULT as a string ("DEFAULT scantok id" in its parse.y).
+    private static string DefaultOf(string text)
+    {
+        if (text.Length == 0)
+        {
+            return "NULL";
+        }
+
+        byte[] bytes = Encoding.Latin1.GetBytes(text);
+        bool isName =
+            SqlTokenReader.EndOf(bytes, 0, out _) == bytes.Length
+            && (text[0] is '"' or '[' or '`' or '_' or > '\x7f' || (char.IsAsciiLetter(text[0]) && text[^1] != '\''))
+            && text.ToUpperInvariant()
+                is not ("NULL" or "TRUE" or "FALSE" or "CURRENT_TIME" or "CURRENT_DATE" or "CURRENT_TIMESTAMP");
+        return isName ? SqlLiteral.Of(Encoding.Latin1.GetString(SqlTokenReader.NameOf(bytes))) : text;
+    }
 
     private static bool HasKeyword(string sql, string keyword)
     {

@@ -10,10 +10,11 @@ namespace Graft.Sqlite;
 internal sealed class TriggerSuspension
 {
     private readonly ILookup<string, Trigger> _triggers;
+    private readonly HashSet<string> _virtualTables;
 
     internal TriggerSuspension(UndoDatabase database)
     {
-        HashSet<string> virtualTables =
+        _virtualTables =
         [
             .. database
                 .Texts("SELECT name FROM main.sqlite_master WHERE type='table' AND rootpage=0")
@@ -23,11 +24,9 @@ internal sealed class TriggerSuspension
         // Creation order determines the order in which SQLite runs triggers.
         _triggers = database
             .Texts("SELECT name, tbl_name, sql FROM main.sqlite_master WHERE type='trigger' ORDER BY rowid")
-            .ToLookup(
-                static row => RawText.Key(row[1]),
-                row => new Trigger(row[0], row[2], TriggerText.WithoutWrites(row[2], virtualTables, out bool any), any),
-                StringComparer.Ordinal
-            );
+            .GroupBy(static row => RawText.Key(row[1]), StringComparer.Ordinal)
+            .SelectMany(Rewrite)
+            .ToLookup(static trigger => trigger.Table, StringComparer.Ordinal);
     }
 
     /// <summary>Whether a trigger of the table still runs, and could skip a row with <c>RAISE(IGNORE)</c>.</summary>
@@ -42,6 +41,14 @@ internal sealed class TriggerSuspension
             .SelectMany(static one => TriggerText.TargetsOf(one.Replacement ?? ""))
             .Distinct(StringComparer.Ordinal);
 
+    /// <summary>The folded names of the virtual tables that miss a write of the table's triggers.</summary>
+    internal IEnumerable<string> NeglectedBy(ComparedTable table) =>
+        from trigger in Of(table)
+        from target in TriggerText.TargetsOf(trigger.Sql).CountBy(static name => name)
+        where _virtualTables.Contains(target.Key)
+        where TriggerText.TargetsOf(trigger.Replacement ?? "").Count(name => name == target.Key) < target.Value
+        select target.Key;
+
     internal string Suspend(ComparedTable table) =>
         string.Concat(
             Replaced(table).Select(static one => one.Replacement is null ? one.Drop : $"{one.Drop}{one.Replacement};\n")
@@ -50,13 +57,32 @@ internal sealed class TriggerSuspension
     internal string Resume(ComparedTable table) =>
         string.Concat(Replaced(table).Select(static one => $"{(one.Replacement is null ? "" : one.Drop)}{one.Sql};\n"));
 
+    private IEnumerable<Trigger> Rewrite(IGrouping<string, string[]> table)
+    {
+        // The restored row itself already has the values that its triggers once wrote.
+        HashSet<string> stale =
+        [
+            .. table.SelectMany(static row => TriggerText.TargetsOf(row[2])).Except([.. _virtualTables, table.Key]),
+        ];
+        if (stale.Count > 0)
+        {
+            stale.Add(RawText.Key("last_insert_rowid"));
+        }
+
+        foreach (string[] row in table)
+        {
+            string? replacement = TriggerText.WithoutWrites(row[2], _virtualTables, stale, out bool hasWrites);
+            yield return new Trigger(table.Key, row[0], row[2], replacement, hasWrites);
+        }
+    }
+
     private IEnumerable<Trigger> Of(ComparedTable table) => _triggers[RawText.Key(table.Name)];
 
     // If one trigger of a table is replaced, all are created again, so that their order stays the same.
     private IEnumerable<Trigger> Replaced(ComparedTable table) =>
         Of(table).Any(static trigger => trigger.Replacement != trigger.Sql) ? Of(table) : [];
 
-    private sealed record Trigger(string Name, string Sql, string? Replacement, bool HasWrites)
+    private sealed record Trigger(string Table, string Name, string Sql, string? Replacement, bool HasWrites)
     {
         internal string Drop => $"DROP TRIGGER main.{TableShape.Quoted(Name)};\n";
     }

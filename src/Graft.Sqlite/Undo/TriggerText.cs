@@ -33,9 +33,18 @@ internal sealed class TriggerText
     /// </summary>
     /// <param name="sql">The trigger's SQL, as stored in the schema.</param>
     /// <param name="virtualTables">The names of the virtual tables, folded with <see cref="RawText.Key"/>.</param>
+    /// <param name="stale">
+    /// The folded names of the tables and functions whose contents or results depend on removed statements. A write to
+    /// a virtual table that uses one of them is removed too.
+    /// </param>
     /// <param name="hasWrites">Whether a statement was removed.</param>
     /// <returns>The new statement; <paramref name="sql"/> if nothing changes; null if nothing remains.</returns>
-    internal static string? WithoutWrites(string sql, IReadOnlySet<string> virtualTables, out bool hasWrites)
+    internal static string? WithoutWrites(
+        string sql,
+        IReadOnlySet<string> virtualTables,
+        IReadOnlySet<string> stale,
+        out bool hasWrites
+    )
     {
         var text = new TriggerText(sql);
         int begin = text.FindBegin();
@@ -48,7 +57,7 @@ internal sealed class TriggerText
                 continue;
             }
 
-            if (text.IsQuery(first) || virtualTables.Contains(text.TargetOf(first)))
+            if (text.IsQuery(first) || (virtualTables.Contains(text.TargetOf(first)) && !text.Uses(first, at, stale)))
             {
                 body.Append(' ').Append(text.Copy(first, at));
             }
@@ -114,9 +123,13 @@ internal sealed class TriggerText
     private bool IsQuery(int at) => Is(at, "SELECT") || Is(at, "VALUES") || Is(at, "WITH");
 
     // INSERT [OR …] INTO name, REPLACE INTO name, DELETE FROM name, UPDATE [OR …] name
-    private string TargetOf(int first)
+    private string TargetOf(int first) => NameAt(first + (Is(first + 1, "OR") ? 3 : 1) + (Is(first, "UPDATE") ? 0 : 1));
+
+    private bool Uses(int first, int end, IReadOnlySet<string> names) =>
+        Enumerable.Range(first, end - first).Any(at => !Is(at - 1, ".") && names.Contains(NameAt(at)));
+
+    private string NameAt(int at)
     {
-        int at = first + (Is(first + 1, "OR") ? 3 : 1) + (Is(first, "UPDATE") ? 0 : 1);
         byte[] token = Encoding.Latin1.GetBytes(_sql, _tokens[at].Start, _tokens[at].Length);
         return RawText.Key(Encoding.Latin1.GetString(SqlTokenReader.NameOf(token)));
     }

@@ -5,11 +5,13 @@ namespace Graft.Sqlite;
 
 /// <summary>A copy of the current database, with the databases from before and after a write attached.</summary>
 /// <remarks>All strings in this folder are raw (<see cref="RawText"/>), except in <see cref="UndoPlan"/>.</remarks>
-internal sealed class UndoDatabase(SqliteConnection connection, CancellationToken cancellationToken)
+internal sealed class UndoDatabase(SqliteConnection connection, long bytesMax, CancellationToken cancellationToken)
 {
     internal const string Before = "_before";
     internal const string After = "_after";
     internal const string Current = "main";
+
+    private long _retained;
 
     /// <summary>Whether a deferred foreign key is violated.</summary>
     internal bool HasOpenForeignKeys => connection.HasOpenForeignKeys();
@@ -40,6 +42,21 @@ internal sealed class UndoDatabase(SqliteConnection connection, CancellationToke
 
     /// <summary>Runs a query, and returns each value as text.</summary>
     internal IEnumerable<string[]> Texts(string query) => Read(query, RawText.Of);
+
+    /// <summary>Counts text that stays in memory until the script is written.</summary>
+    internal string Retain(string text)
+    {
+        ThrowIfTooLarge(_retained += text.Length);
+        return text;
+    }
+
+    internal void ThrowIfTooLarge(long bytes)
+    {
+        if (bytes > bytesMax)
+        {
+            throw new UndoTooLargeException();
+        }
+    }
 
     internal long? Integer(string query) => IntegerOf(Texts(query).FirstOrDefault()?[0]);
 

@@ -7,24 +7,41 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// A restored row that was changed afterwards looks like a later row with a reused rowid, so only a record can keep a
 /// second undo from duplicating it. Each run has one row with an empty table name, and one for each row that it
-/// renumbered or skipped. The script also looks up new rowids here, because they are assigned when it runs.
+/// renumbered or skipped. The script also looks up new rowids here, because they are assigned when it runs. A row in
+/// which <c>saved</c> is NULL holds the lowest rowid that a run inserted into a table.
 /// </remarks>
 internal sealed class UndoJournal
 {
     internal const string Table = "graft_undo";
 
     private readonly Dictionary<(string Table, string Row), (long? RowId, bool IsSaved)> _earlier = [];
+    private readonly UndoDatabase _database;
+    private readonly List<string> _laterWrites = [];
+    private readonly long _runsOfAllWrites;
     private readonly ulong _entry;
     private readonly string _write;
     private readonly long _run = 1;
 
     internal UndoJournal(UndoDatabase database, UndoRequest request)
     {
-        _entry = request.Entry;
+        (_database, _entry) = (database, request.Entry);
         _write = string.Create(CultureInfo.InvariantCulture, $"'{_entry}@{request.Time.ToUnixTimeMilliseconds()}'");
         if (TableVersion.Read(database, Current, Table) is null)
         {
             return;
+        }
+
+        // Indexes start again in a new cluster, and clocks can be wrong, so either order counts.
+        foreach (string[] run in database.Texts($"SELECT entry FROM {Table} WHERE table_name=''"))
+        {
+            _runsOfAllWrites++;
+            if (
+                run[0].Split('@') is [string entry, string time]
+                && (IntegerOf(entry) > (long)_entry || IntegerOf(time) > request.Time.ToUnixTimeMilliseconds())
+            )
+            {
+                _laterWrites.Add(SqlLiteral.Of(run[0]));
+            }
         }
 
         string query = $"SELECT table_name,row_key,new_rowid,saved,run FROM {Table} WHERE entry={_write}";
@@ -38,10 +55,11 @@ internal sealed class UndoJournal
     /// <summary>A condition for the journal rows of this run.</summary>
     internal string OfRun => $"entry={_write} AND run={Literal(_run)}";
 
-    /// <summary>Records the run. Fails if another undo of the same write has run since the plan.</summary>
+    /// <summary>Records the run. Fails if another undo has run since the plan.</summary>
     internal string Begin =>
         $"CREATE TABLE IF NOT EXISTS {Table}(entry TEXT, table_name TEXT, row_key TEXT, run INTEGER, "
         + "new_rowid INTEGER, reason TEXT, saved INTEGER, PRIMARY KEY (entry, table_name, row_key)) WITHOUT ROWID;\n"
+        + Require($"(SELECT count(*) FROM {Table} WHERE table_name='')={Literal(_runsOfAllWrites)}")
         + $"INSERT INTO {Table} VALUES({_write},'','run {Literal(_run)}',{Literal(_run)},NULL,NULL,NULL);\n";
 
     internal static string OutcomeQuery(string run, string[]? last) =>
@@ -59,6 +77,21 @@ internal sealed class UndoJournal
         }
     }
 
+    /// <summary>Returns the lowest rowid that the undos of later writes inserted into a table.</summary>
+    internal long? LowestReinserted(string table) => OfLaterWrites("min(new_rowid)", table, "saved IS NULL");
+
+    /// <summary>Returns the new rowid that the undo of a later write gave to the row with this key.</summary>
+    internal long? LaterRowIdOf(ComparedTable table, string[] key) =>
+        OfLaterWrites("min(new_rowid)", table.Name, $"row_key={SqlLiteral.Of(table.NameOf(key))}");
+
+    /// <summary>Records the lowest rowid that this run inserts into a table; empty if it inserts none.</summary>
+    internal string RecordInserts(ComparedTable table) =>
+        table.Before.IsKeyedByRowId
+        && table.Restored.Where(static row => row.IsDeleted).Min(static row => IntegerOf(row.Key[0])) is { } lowest
+            ? $"INSERT INTO {Table} VALUES({_write},{SqlLiteral.Of(table.Name)},'run {Literal(_run)}',"
+                + $"{Literal(_run)},{Literal(lowest)},NULL,NULL);\n"
+            : "";
+
     internal bool IsSaved(UndoRow row) => _earlier.GetValueOrDefault((row.Table.Name, row.Name)).IsSaved;
 
     internal string SideTableOf(ComparedTable table) =>
@@ -75,9 +108,19 @@ internal sealed class UndoJournal
     {
         Dictionary<string, string> values = row.Table.Read(row.Table.Before, row.Key)!;
         string reason = SqlLiteral.Of(row.Reason!);
+
+        // The saved references are the old ones, which may now lead to another row.
+        string moves = string.Concat(
+            from column in row.References.Select(static to => to.Column).Distinct(StringComparer.Ordinal)
+            let source = row.SourceOf(column)
+            where source is { MayMove: true } or { EarlierRowId: not null }
+            let text = SqlLiteral.Of($"; the row that {row.Table.Before.NameOf(column)} references has the new rowid ")
+            select $"||coalesce({text}||{(source.EarlierRowId is { } id ? Literal(id) : NewRowIdOf(source))},'')"
+        );
         return $"REPLACE INTO {TableShape.Quoted(SideTableOf(row.Table))} VALUES("
             + string.Join(',', SideColumns(row.Table).Select(column => values[column]))
-            + $",{SqlLiteral.Of(row.Name)},{reason});\nREPLACE INTO {Table} VALUES({Head(row)},NULL,{reason},1);\n";
+            + $",{SqlLiteral.Of(row.Name)},{reason}{moves});\nREPLACE INTO {Table} "
+            + $"VALUES({Head(row)},NULL,{reason},1);\n";
     }
 
     /// <summary>Removes the record of a row that an earlier run skipped; empty if there is none.</summary>
@@ -112,17 +155,29 @@ internal sealed class UndoJournal
         );
         return $"INSERT INTO {Table} SELECT {_write},{name},{SqlLiteral.Of($"{table.Before.NameOf(rowId)}=")}||{rowId},"
             + $"{Literal(_run)},max({highest})+row_number() OVER (ORDER BY {rowId}),NULL,0 FROM {table.Now.From} "
-            + $"WHERE {rowId} IN ({string.Join(',', rows.Select(static row => row.Key[0]))});\n";
+            + $"WHERE {rowId} IN ({string.Join(',', rows.Select(static row => row.Key[^1]))});\n";
     }
 
     /// <summary>An expression for a row's new rowid, which is NULL if the row keeps its rowid.</summary>
-    internal string NewRowIdOf(UndoRow row) => $"(SELECT new_rowid FROM {Table} WHERE {Of(row)})";
+    internal string NewRowIdOf(UndoRow row)
+    {
+        string name = $"{row.Table.Before.NameOf(row.Table.Before.RowId!)}={row.Key[^1]}";
+        return $"(SELECT new_rowid FROM {Table} WHERE {Of(row, name)})";
+    }
 
     private static IEnumerable<string> SideColumns(ComparedTable table) =>
         table.Before.Stored.Skip(table.Before.HasHiddenRowId && table.Before.Stored.Count > 1 ? 1 : 0);
 
-    private string Of(UndoRow row) =>
-        $"entry={_write} AND table_name={SqlLiteral.Of(row.Table.Name)} AND row_key={SqlLiteral.Of(row.Name)}";
+    private long? OfLaterWrites(string value, string table, string condition) =>
+        _laterWrites.Count == 0
+            ? null
+            : _database.Integer(
+                $"SELECT {value} FROM {Table} WHERE entry IN ({string.Join(',', _laterWrites)}) "
+                    + $"AND table_name={SqlLiteral.Of(table)} AND {condition}"
+            );
+
+    private string Of(UndoRow row, string? name = null) =>
+        $"entry={_write} AND table_name={SqlLiteral.Of(row.Table.Name)} AND row_key={SqlLiteral.Of(name ?? row.Name)}";
 
     private string Head(UndoRow row) =>
         $"{_write},{SqlLiteral.Of(row.Table.Name)},{SqlLiteral.Of(row.Name)},{Literal(_run)}";

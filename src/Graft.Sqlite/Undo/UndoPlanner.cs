@@ -31,14 +31,21 @@ internal sealed class UndoPlanner
     private readonly TriggerSuspension _triggers;
     private readonly List<ComparedTable> _tables;
     private readonly RowOwnership _ownership;
+    private long _scriptBytes;
 
     private UndoPlanner(UndoDatabase database, UndoRequest request, List<DumpedTable> tables, Stream script)
     {
         (_database, _script) = (database, script);
         (_schema, _journal, _triggers) = (new(database), new(database, request), new(database));
         tables.ForEach(_schema.RecreateIfDropped);
-        _tables = [.. tables.Select(table => new ComparedTable(database, table.Name))];
-        _ownership = new(database, _tables, request.EnforcesForeignKeys);
+        _tables =
+        [
+            .. tables.Select(table => new ComparedTable(database, table.Name)
+            {
+                LowestReinserted = _journal.LowestReinserted(table.Name),
+            }),
+        ];
+        _ownership = new(database, _journal, _tables, request.EnforcesForeignKeys);
     }
 
     private IEnumerable<UndoRow> Rows => _tables.SelectMany(static table => table.Rows.Values);
@@ -59,7 +66,7 @@ internal sealed class UndoPlanner
             using SqliteConnection before = Open(library, request.Before);
             List<DumpedTable> tables = DumpedTable.ParentsFirst(before, DumpedTable.ReadAll(before));
             using SqliteConnection copy = Open(library, request.Current);
-            var database = new UndoDatabase(copy, cancellationToken);
+            var database = new UndoDatabase(copy, request.BytesMax, cancellationToken);
             database.Execute(
                 $"PRAGMA trusted_schema=OFF; PRAGMA synchronous=OFF; ATTACH {PathOf(request.Before)} AS {Before};"
                     + $"ATTACH {PathOf(request.After)} AS {After};"
@@ -70,7 +77,7 @@ internal sealed class UndoPlanner
                 request.RowsMax
             );
         }
-        catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
+        catch (Exception failed) when (failed is SqliteException or SqliteLibraryException or UndoTooLargeException)
         {
             throw new DatabaseFileException(failed.Message, failed);
         }
@@ -139,8 +146,10 @@ internal sealed class UndoPlanner
             Write($"PRAGMA defer_foreign_keys=ON;\n{_schema.Guard}{string.Concat(_schema.Creation)}");
             WritePreconditions(rows);
             Run(_journal.Begin);
-            _tables.ForEach(UpdateSideTable);
+            _tables.ForEach(ForgetSavedRows);
             Array.ForEach(written, Renumber);
+            Array.ForEach(written, table => Run(_journal.RecordInserts(table)));
+            _tables.ForEach(SaveSkippedRows);
             Array.ForEach(written, table => Run(_triggers.Suspend(table)));
             var restorer = new RowRestorer(_database, _journal, _triggers, Write);
             Dictionary<UndoRow, string> rejected = restorer.Restore(rows, displacements < DisplacementsMax);
@@ -160,7 +169,7 @@ internal sealed class UndoPlanner
             }
 
             _database.Execute("ROLLBACK TO trial");
-            _script.SetLength(0);
+            _script.SetLength(_scriptBytes = 0);
         }
     }
 
@@ -179,29 +188,34 @@ internal sealed class UndoPlanner
         }
     }
 
-    private void UpdateSideTable(ComparedTable table)
+    private void ForgetSavedRows(ComparedTable table)
     {
-        if (table.Rows.Count == 0)
+        bool exists =
+            table.Rows.Count > 0 && TableVersion.Read(_database, Current, _journal.SideTableOf(table)) is not null;
+        foreach (UndoRow row in table.Rows.Values)
         {
-            return;
+            Run(_journal.Forget(row, exists));
         }
+    }
 
+    private void SaveSkippedRows(ComparedTable table)
+    {
         if (table.Rows.Values.Any(NeedsSaving))
         {
             Run(_journal.CreateSideTable(table));
         }
 
-        bool exists = TableVersion.Read(_database, Current, _journal.SideTableOf(table)) is not null;
-        foreach (UndoRow row in table.Rows.Values)
+        foreach (UndoRow row in table.Rows.Values.Where(NeedsSaving))
         {
-            Run(NeedsSaving(row) ? _journal.Save(row) : _journal.Forget(row, exists));
+            Run(_journal.Save(row));
         }
     }
 
     private void Renumber(ComparedTable table)
     {
         string[]? floors = null;
-        foreach (UndoRow[] rows in table.Restored.Where(static row => row.MayMove).Chunk(RowIdsPerStatement))
+        IEnumerable<UndoRow> movable = table.Restored.Where(static row => row.MayMove || row.HasSpareRowId);
+        foreach (UndoRow[] rows in movable.Chunk(RowIdsPerStatement))
         {
             Run(_journal.Renumber(table, rows, floors ??= [.. _ownership.RowIdFloors(table)]));
         }
@@ -252,8 +266,18 @@ internal sealed class UndoPlanner
                 .Where(static table => table.Rows.Count > 0 && !table.Plan.IsRecreated)
                 .SelectMany(_triggers.MaintainedBy),
         ];
+        HashSet<string> neglected =
+        [
+            .. _tables.Where(static table => table.Restored.Any()).SelectMany(_triggers.NeglectedBy),
+        ];
         foreach (DumpedTable table in virtualTables)
         {
+            if (neglected.Contains(RawText.Key(table.Name)))
+            {
+                PlanOf(table.Name).Omit("its triggers depend on suspended writes, so rebuild it after the undo");
+                continue;
+            }
+
             bool hasRestoredContent = _tables.Exists(content =>
                 RawText.Key(content.Name) == RawText.Key(table.Virtual!.Content ?? "")
                 && !content.Plan.IsRecreated
@@ -289,5 +313,9 @@ internal sealed class UndoPlanner
         }
     }
 
-    private void Write(string sql) => _script.Write(Encoding.Latin1.GetBytes(sql));
+    private void Write(string sql)
+    {
+        _database.ThrowIfTooLarge(_scriptBytes += sql.Length);
+        _script.Write(Encoding.Latin1.GetBytes(sql));
+    }
 }

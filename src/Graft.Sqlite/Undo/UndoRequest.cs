@@ -22,6 +22,9 @@ internal sealed record UndoRequest(
     /// <summary>The most rows that the write may have changed, which bounds memory. A preview may lower it.</summary>
     internal int RowsMax { get; init; } = ScriptRowsMax;
 
+    /// <summary>A node's size limit for one script. It also bounds the keys and conditions in memory.</summary>
+    internal long BytesMax { get; init; } = 256L * 1024 * 1024;
+
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
 }

@@ -40,6 +40,12 @@ internal sealed class UndoRow(ComparedTable table, string[] key, bool isDeleted)
     /// <summary>The references to other rows of the undo, one for each column of a foreign key.</summary>
     internal (string Column, UndoRow? Parent, string ParentColumn)[] References { get; set; } = [];
 
+    /// <summary>Whether the write may have deleted the row and inserted another one, which got its rowid.</summary>
+    internal bool MayBeReplaced { get; set; }
+
+    /// <summary>Whether the row is inserted with a rowid that isn't its key, and that nothing can reference.</summary>
+    internal bool HasSpareRowId => isDeleted && table.Before.HasHiddenRowId && !table.Before.IsKeyedByRowId;
+
     /// <summary>Whether the row must keep its rowid, because some reference could not follow a new one.</summary>
     internal bool IsPinned { get; set; }
 
@@ -60,6 +66,21 @@ internal sealed class UndoRow(ComparedTable table, string[] key, bool isDeleted)
 
     /// <summary>Conditions on the current database that must still hold when the script runs.</summary>
     internal string[] Preconditions { get; set; } = [];
+
+    /// <summary>Whether the write deleted the row or changed one of the columns.</summary>
+    internal bool Changes(string[] columns) => isDeleted || Changed.Intersect(columns).Any();
+
+    /// <summary>Adds a precondition, and skips the row if the condition is false already.</summary>
+    internal void Demand(string condition, bool isTrue, string reason)
+    {
+        Preconditions = [.. Preconditions, condition];
+        if (!isTrue)
+        {
+            // Under another parent, the old values belong to another row.
+            Action = Action == UndoAction.Present ? UndoAction.Restore : Action;
+            Skip(reason);
+        }
+    }
 
     /// <summary>Records that this row can be restored only together with another.</summary>
     internal void DependOn(UndoRow other, string reason)

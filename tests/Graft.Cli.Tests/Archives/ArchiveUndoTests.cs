@@ -154,8 +154,8 @@ public sealed class ArchiveUndoTests
         );
 
         Assert.Contains("1 row inserted by the write will be kept", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("the deleted rows under their new keys", tried.Out, StringComparison.Ordinal);
-        Assert.Contains("1 deleted row will be restored", tried.Out, StringComparison.Ordinal);
+        Assert.Contains("id=1: the write may have changed its key", tried.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("will be restored", tried.Out, StringComparison.Ordinal);
     }
 
     private sealed class PlanWatcher(Action onPlan) : StringWriter(System.Globalization.CultureInfo.InvariantCulture)

@@ -27,18 +27,28 @@ internal sealed class UndoFiles : IDisposable
     }
 
     /// <summary>Runs the write that is to be undone.</summary>
-    internal void Mistake(Action write)
+    internal void Mistake(Action write, ulong entry = 7)
     {
-        Copy("before");
+        Copy($"before{entry}");
         write();
-        Copy("after");
+        Copy($"after{entry}");
     }
 
-    internal UndoPlan Plan()
+    internal UndoPlan Plan(ulong entry = 7, long bytesMax = long.MaxValue)
     {
         using var script = new MemoryStream();
         UndoPlan plan = UndoPlanner.Plan(
-            new UndoRequest(7, TestDatabase.Start, PathOf("before"), PathOf("after"), Copy("now"), _enforcesKeys),
+            new UndoRequest(
+                entry,
+                TestDatabase.Start,
+                PathOf($"before{entry}"),
+                PathOf($"after{entry}"),
+                Copy("now"),
+                _enforcesKeys
+            )
+            {
+                BytesMax = bytesMax,
+            },
             script,
             TestContext.Current.CancellationToken
         );

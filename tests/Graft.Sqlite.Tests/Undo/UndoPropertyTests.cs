@@ -28,7 +28,13 @@ public sealed class UndoPropertyTests
     [InlineData(209)]
     public void Restored_rows_keep_their_owner_when_rowids_are_reused(int seed) => Assert.Null(Run(seed));
 
-    private static int? Setting(string name) =>
+    [Fact]
+    public void A_row_whose_reference_was_set_to_null_does_not_count_as_replaced() => Assert.Null(Run(629));
+
+    [Fact]
+    public void A_second_undo_can_renumber_a_row_that_the_first_one_skipped() => Assert.Null(Run(45));
+
+    internal static int? Setting(string name) =>
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
     // Returns the finding, with the SQL that reproduces it.
@@ -174,7 +180,12 @@ public sealed class UndoPropertyTests
 
     private static void CheckRowIds(Table table, UndoTablePlan shown, State before, State live, bool enforcesKeys)
     {
-        if (shown.NewRowIds.Count == 0)
+        // A rowid that isn't the key has no meaning to the model.
+        if (
+            shown.NewRowIds.Keys.All(row =>
+                table.Kind != KeyKind.Hidden && row.StartsWith("rowid=", StringComparison.Ordinal)
+            )
+        )
         {
             return;
         }
