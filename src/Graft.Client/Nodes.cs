@@ -92,7 +92,9 @@ internal sealed class Nodes : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the last connection error of each node, including those in back-off.</summary>
+    /// <summary>
+    /// Returns the error of each node whose last connection attempt failed, including nodes in back-off.
+    /// </summary>
     internal IOException[] Failures()
     {
         lock (_gate)

@@ -81,12 +81,10 @@ public sealed partial class SqliteDatabase
     /// <summary>Finds an open transaction on this node by its id, for a server that keeps only the id.</summary>
     /// <param name="id">The transaction's <see cref="SqlTransaction.Id"/>.</param>
     /// <param name="asker">
-    /// The user in the transaction's <see cref="SqlTransactionOptions.Asker"/>. Another user's transaction is not
-    /// found.
+    /// The user that the transaction counts against. Must equal the user in <see cref="SqlTransactionOptions.Asker"/>.
     /// </param>
     /// <param name="user">
-    /// The transaction's <see cref="SqlTransactionOptions.User"/>. A transaction that was begun with different
-    /// permissions is not found.
+    /// The user whose permissions apply, or null for full access. Must equal <see cref="SqlTransactionOptions.User"/>.
     /// </param>
     /// <returns>The transaction; null if none matches.</returns>
     public SqlTransaction? FindTransaction(ulong id, string? asker = null, string? user = null) =>

@@ -26,7 +26,7 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
 
     internal ValueTask<CallReply> Task => new(this, _source.Version);
 
-    // The continuation is the caller's code and may run for any length of time.
+    // No other node waits for the caller's continuation, which may run for any length of time.
     bool ILongWork.IsUrgent => false;
 
     internal void Complete(in CallReply reply)

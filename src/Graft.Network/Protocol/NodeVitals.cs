@@ -50,7 +50,7 @@ public sealed record NodeVitals
     /// </summary>
     public string TimeZone { get; init; } = "";
 
-    /// <summary>The addresses of this cluster that another cluster also uses. Empty if there are none.</summary>
+    /// <summary>A warning that another cluster uses one of this cluster's addresses. Empty if none does.</summary>
     public string AddressConflict { get; init; } = "";
 
     /// <summary>

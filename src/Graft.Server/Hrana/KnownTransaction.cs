@@ -26,7 +26,7 @@ internal sealed class KnownTransaction
     /// <summary>The index of the <c>BEGIN</c> step.</summary>
     internal int Begin => _begin;
 
-    /// <summary>Recognizes the pattern in a batch.</summary>
+    /// <summary>Recognizes a batch of the form BEGIN, statements, COMMIT, conditional ROLLBACK.</summary>
     /// <returns>Null if the batch doesn't match.</returns>
     internal static KnownTransaction? Find(IReadOnlyList<HranaStep> steps)
     {

@@ -96,12 +96,12 @@ internal sealed class CommandHistory(WorldLoop loop)
         Require(_submitted.Contains(command), $"only submitted commands are applied: {node} applies {command}");
         Require(
             _positions.TryAdd(command, length),
-            $"a write is applied at most once: {node} applies {command} at position {length} ({at}), but it was "
+            $"a write must be applied at most once: {node} applied {command} at position {length} ({at}), but it was "
                 + $"already applied at position {PositionOf(command)}"
         );
         Require(
             !_rejected.Contains(command),
-            $"a rejected write is never applied later: {node} applies {command} at position {length} ({at})"
+            $"a rejected write must never be applied: {node} applied {command} at position {length} ({at})"
         );
         _applied.Add((at.Index.Value, command, at.Time, at.Seed));
         unchecked

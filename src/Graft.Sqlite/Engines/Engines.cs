@@ -117,8 +117,8 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
         }
         catch (SqliteLibraryException)
         {
-            // The library was built for another CPU architecture, or is on a noexec mount. The caller reports the
-            // missing engine.
+            // The copy can't be loaded, for example because it is for another CPU architecture or on a noexec mount.
+            // The caller reports the missing engine.
             return null;
         }
     }

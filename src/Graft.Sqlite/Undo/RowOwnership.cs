@@ -513,7 +513,7 @@ internal sealed class RowOwnership(
             }
             else if (isTaken && row.IsPinned)
             {
-                row.Skip("its rowid was reused, and the owner of the rows that reference the rowid is ambiguous");
+                row.Skip("a newer row has its rowid, and rows that reference that rowid could belong to either row");
             }
             else
             {

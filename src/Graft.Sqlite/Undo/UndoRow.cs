@@ -143,7 +143,10 @@ internal sealed class UndoRow(ComparedTable table, string[] key, bool isDeleted)
         return sources;
     }
 
-    /// <summary>Returns the deleted row whose rowid a column follows, if there is exactly one.</summary>
+    /// <summary>
+    /// Returns the deleted row whose rowid the column holds, directly or through foreign keys. Null unless that row is
+    /// the value's only source.
+    /// </summary>
     internal UndoRow? SourceOf(string column) =>
         Array.Exists(References, reference => reference.Column == column)
             ? SourcesOf(column) is { Count: 1 } sources

@@ -271,9 +271,9 @@ internal sealed class ClusterEngineConfig(Engines engines)
                     + "library, so it has stopped applying entries."
                     + " Restart this node with the same release, library and settings as the other nodes. The node "
                     + "will resume where it stopped. If the other nodes already match this one, the cluster "
-                    + "switched while this node lacked the previous library,"
-                    + " and this node needs a fresh copy of the data: remove it from the cluster, empty its data "
-                    + "directory, and start it as a new member."
+                    + "changed its SQLite library or settings, and this node lacks the old library that it needs to "
+                    + "apply the earlier entries. Give it a fresh copy of the data: remove it from the cluster, "
+                    + "empty its data directory, and start it as a new member."
         )
         {
             RequiredEngine = needed.Description,

@@ -20,7 +20,8 @@ internal sealed class IndexMerges
         [.. "_stat"u8],
     ];
 
-    // The indexes that may still need to load the setting, or may have cached a rolled-back value.
+    // The FTS indexes written in this transaction. They may not have read their automerge setting yet, or may have
+    // cached a value that was rolled back.
     private readonly HashSet<string> _written = new(StringComparer.Ordinal);
 
     /// <summary>Records an insert into any table.</summary>

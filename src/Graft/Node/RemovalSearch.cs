@@ -57,11 +57,11 @@ internal sealed class RemovalSearch(
         }
     }
 
-    /// <summary>Returns whether this node was removed from a group, if a member responds promptly.</summary>
+    /// <summary>Asks the other members whether this node was removed from a group.</summary>
     /// <remarks>
-    /// Otherwise a node that was removed while offline would report a successful start, and receive requests that it
-    /// cannot serve. One member's response is enough. If none responds, startup continues, and <see cref="PollAsync"/>
-    /// detects the removal later.
+    /// Without this check, a node that was removed while offline would report a successful start, and receive requests
+    /// that it cannot serve. One conclusive response is enough. If none arrives in time, this method returns false, and
+    /// <see cref="PollAsync"/> detects the removal later.
     /// </remarks>
     internal async Task<bool> IsRemovedAsync(GroupActor group, CancellationToken cancellation)
     {
