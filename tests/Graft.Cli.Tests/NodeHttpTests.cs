@@ -13,7 +13,12 @@ public sealed class NodeHttpTests
     [InlineData(HttpStatusCode.BadRequest, null, false)]
     [InlineData(HttpStatusCode.ServiceUnavailable, "rejected", false)]
     [InlineData(HttpStatusCode.ServiceUnavailable, "unknown", true)]
+    [InlineData(HttpStatusCode.ServiceUnavailable, null, false)]
+    [InlineData(HttpStatusCode.NotImplemented, null, false)]
+    [InlineData(HttpStatusCode.InsufficientStorage, null, false)]
+    [InlineData(HttpStatusCode.InternalServerError, null, true)]
     [InlineData(HttpStatusCode.BadGateway, null, true)]
+    [InlineData(HttpStatusCode.GatewayTimeout, null, true)]
     public void A_server_error_leaves_a_write_unknown_unless_the_node_rejected_it(
         HttpStatusCode status,
         string? outcome,

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
-/// <summary>A remote transaction honours the limits and options of its calls, or rejects them.</summary>
+/// <summary>A remote transaction honours the limits and timeouts of its calls.</summary>
 public sealed class RemoteTransactionOptionTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -31,15 +31,13 @@ public sealed class RemoteTransactionOptionTests
     }
 
     [Fact]
-    public async Task A_commit_in_the_callers_session_is_rejected_and_leaves_the_transaction_open()
+    public async Task A_commit_in_the_callers_session_succeeds()
     {
-        await using SqlTransaction transaction = await BeginAsync(new byte[1]);
+        await using SqlTransaction transaction = await BeginAsync(ReadOnlyMemory<byte>.Empty);
 
-        await Assert.ThrowsAsync<NotSupportedException>(() =>
-            transaction.CommitAsync(new WriteOptions { Session = 1, Sequence = 1 }, Token).AsTask()
-        );
+        await transaction.CommitAsync(new WriteOptions { Session = 1, Sequence = 1 }, Token);
 
-        Assert.True(transaction.IsOpen);
+        Assert.False(transaction.IsOpen);
     }
 
     // The node answers the linearizable call that begins the transaction with a name, every other call with

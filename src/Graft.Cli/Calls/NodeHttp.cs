@@ -175,13 +175,18 @@ internal sealed class NodeHttp : IDisposable
     /// <param name="method">The request's method.</param>
     /// <param name="outcome">
     /// The header <c>X-Graft-Outcome</c>. A server error without it, for example from a proxy, may follow a write that
-    /// was applied.
+    /// was applied. The exceptions are 501, 503 and 507, with which a node refuses a request without setting the
+    /// header.
     /// </param>
     internal static Failure Of(HttpStatusCode status, string body, HttpMethod method, string? outcome)
     {
-        bool isUnknown =
-            method != HttpMethod.Get
-            && (outcome is null ? status >= HttpStatusCode.InternalServerError : outcome != Rejected);
+        bool mayFollowWrite =
+            status
+            is >= HttpStatusCode.InternalServerError
+                and not HttpStatusCode.NotImplemented
+                and not HttpStatusCode.ServiceUnavailable
+                and not HttpStatusCode.InsufficientStorage;
+        bool isUnknown = method != HttpMethod.Get && (outcome is null ? mayFollowWrite : outcome != Rejected);
         FailureCode code = status switch
         {
             _ when isUnknown => FailureCode.UnknownOutcome,

@@ -69,20 +69,29 @@ internal static class RpcFailure
             case UnknownOutcomeException unknown:
                 // If the result was lost, or the cluster no longer remembers the write, a retry would get the same
                 // response. Use a code that clients do not retry.
-                string outcome =
-                    unknown.IsAnswerLost ? AnswerLost
-                    : unknown.IsForgotten ? Forgotten
-                    : Unknown;
-                return Make(
-                    outcome == Unknown ? StatusCode.DeadlineExceeded : StatusCode.Unknown,
-                    unknown.Message,
-                    new ErrorInfo { Reason = "OUTCOME_UNKNOWN", Metadata = { [Outcome] = outcome } }
+                return Of(
+                    unknown,
+                    unknown.IsAnswerLost || unknown.IsForgotten ? StatusCode.Unknown : StatusCode.DeadlineExceeded
                 );
             default:
                 // For example, the state machine has halted. The caller cannot fix that, but another node may be able
                 // to serve.
                 return Make(StatusCode.Unavailable, failure.Message, InfoOf(RejectReason.ApplyHalted));
         }
+    }
+
+    /// <summary>Creates a status with the given code for a write whose outcome is unknown.</summary>
+    internal static RpcException Of(UnknownOutcomeException unknown, StatusCode code)
+    {
+        string outcome =
+            unknown.IsAnswerLost ? AnswerLost
+            : unknown.IsForgotten ? Forgotten
+            : Unknown;
+        return Make(
+            code,
+            unknown.Message,
+            new ErrorInfo { Reason = "OUTCOME_UNKNOWN", Metadata = { [Outcome] = outcome } }
+        );
     }
 
     /// <summary>Creates the status of a failure that has no <see cref="RejectReason"/>.</summary>

@@ -35,7 +35,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         // The read also ensures that the copy of the current database includes all acknowledged writes.
         SqlRead read = await database.QueryAsync(
             new SqlQuery([
-                new SqlStatement("SELECT page_count * 4096 FROM pragma_page_count"),
+                new SqlStatement("SELECT page_count * 4096 FROM temp.pragma_page_count"),
                 new SqlStatement("PRAGMA foreign_keys"),
             ]),
             static () => 4096,

@@ -11,8 +11,11 @@ internal static class RpcStatuses
     internal static RpcException Of(Exception failure) =>
         failure switch
         {
-            UnknownOutcomeException or RejectedException or SessionExpiredException or ReadFailedException =>
-                RpcFailure.Of((GraftException)failure),
+            // Clients of released servers expect this code even if the result was lost or forgotten.
+            UnknownOutcomeException unknown => RpcFailure.Of(unknown, StatusCode.DeadlineExceeded),
+            RejectedException or SessionExpiredException or ReadFailedException => RpcFailure.Of(
+                (GraftException)failure
+            ),
             DiskException { Error: DiskError.NoSpace } => Rejected(RejectReason.DiskFull, failure.Message),
             _ => OfHttpStatus(Failures.StatusOf(failure), Failures.Text(failure)),
         };

@@ -103,13 +103,6 @@ internal sealed class RemoteTransaction : ITransactionHost
 
     public async ValueTask<LogIndex?> CommitAsync(WriteOptions options, CancellationToken cancellation)
     {
-        if (options.Session != 0)
-        {
-            throw new NotSupportedException(
-                "A remote transaction commits in the session of its write delegate. Don't set WriteOptions.Session."
-            );
-        }
-
         if (options.Timeout <= TimeSpan.Zero)
         {
             return await CommitAsync(cancellation);

@@ -133,7 +133,7 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <summary>Commits the transaction.</summary>
     /// <param name="options">
     /// The timeout and session. Without a session, the commit is resent if the response is lost. A remote transaction
-    /// uses the session of its write delegate, and its outcome can't be looked up after this timeout.
+    /// ignores this session and uses that of its write delegate, and its outcome can't be looked up after this timeout.
     /// </param>
     /// <param name="cancellation">Cancels the wait, but not the commit.</param>
     /// <returns>
@@ -152,7 +152,6 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <exception cref="UnknownOutcomeException">
     /// The commit may or may not take effect. Use <c>GraftGroup.ResolveAsync</c> to find out.
     /// </exception>
-    /// <exception cref="NotSupportedException">The transaction is remote, and the options name a session.</exception>
     /// <exception cref="OperationCanceledException">
     /// The wait was canceled. If the commit was already submitted, its outcome is unknown.
     /// </exception>

@@ -29,6 +29,13 @@ public sealed class ArchiveSearchApiTests : IDisposable
         HttpCaller client = node.Client;
         await client.PostAsync("/db/execute", """["CREATE TABLE t(a)", "INSERT INTO t VALUES ('ann'), ('bob')"]""");
         await client.PostAsync("/db/execute", """[["DELETE FROM t WHERE a = ?", "bob"]]""");
+
+        // This table hides the unqualified pragma function that returns the database size.
+        Assert.DoesNotContain(
+            "error",
+            await client.PostAsync("/db/execute", """["CREATE TABLE pragma_page_count(x)"]"""),
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "400 this node has no archive",
             await client.PostAsync(Search, """{"text":""}"""),

@@ -187,6 +187,19 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
         });
     }
 
+    [Theory]
+    [InlineData(true, "answer-lost")]
+    [InlineData(false, "forgotten")]
+    public void A_lost_or_forgotten_result_has_the_released_status_code(bool isLost, string outcome)
+    {
+        RpcException status = RpcStatuses.Of(
+            new UnknownOutcomeException("text", default) { IsAnswerLost = isLost, IsForgotten = !isLost }
+        );
+
+        Assert.Equal(StatusCode.DeadlineExceeded, status.StatusCode);
+        Assert.Equal(outcome, status.GetRpcStatus()!.GetDetail<Google.Rpc.ErrorInfo>().Metadata["outcome"]);
+    }
+
     private GraftGrpcClient ClientOf(string user)
     {
         string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{SecuredServer.Password}"));
