@@ -190,11 +190,11 @@ public sealed class RenderingTests
             """
             c2a  HEALTHY  3/3 voters up, tolerates 1 failure
 
-            NODE  ROLE      VOTER  ADDRESS         INDEX  TRAILS BY         SEEN
-            n1    leader    yes    127.0.0.1:8080  4,217          -          now
-            n2    follower  yes    127.0.0.1:8081  4,217          0        50 ms
-            n3    follower  yes    127.0.0.1:8082  4,215          2        60 ms
-            n4    learner   no     -               3,416        801  down 14.2 s
+            NODE  ROLE      VOTER  ADDRESS         INDEX  LAG         SEEN
+            n1    leader    yes    127.0.0.1:8080  4,217    -          now
+            n2    follower  yes    127.0.0.1:8081  4,217    0        50 ms
+            n3    follower  yes    127.0.0.1:8082  4,215    2        60 ms
+            n4    learner   no     -               3,416  801  down 14.2 s
 
             term 7   index 4,217   membership index 12
             next: restart n4. If its machine is permanently lost, remove the member: graft member remove n4
@@ -247,6 +247,21 @@ public sealed class RenderingTests
         string table = MembersText.Table(view with { Members = view.Members.SetItem(2, gone) }, TableFormat.Plain);
 
         Assert.Matches("(?m)^n3 +follower +yes +127.0.0.1:8082 +- +- +down$", table);
+    }
+
+    [Theory]
+    [InlineData("lag")]
+    [InlineData("trails-by")]
+    public void The_lag_column_has_two_names_and_keeps_its_csv_header(string column)
+    {
+        TableFormat table = TableFormat.Plain with { Columns = [column] };
+
+        Assert.StartsWith("LAG\n", MembersText.Table(View(3), table), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "trails_by\r\n",
+            MembersText.Table(View(3), table with { Format = OutputFormat.Csv }),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -48,9 +48,9 @@ public sealed class VitalsTests
             """
             c2a  HEALTHY  2/2 voters up, tolerates 0 failures
 
-            NODE  ROLE      VOTER  ADDRESS         INDEX  TRAILS BY  SEEN  DISK FREE
-            ann   leader    yes    127.0.0.1:8080  4,217          -   now     212 GB
-            bob   follower  yes    127.0.0.1:8081  4,217          0  0 ms     198 GB
+            NODE  ROLE      VOTER  ADDRESS         INDEX  LAG  SEEN  DISK FREE
+            ann   leader    yes    127.0.0.1:8080  4,217    -   now     212 GB
+            bob   follower  yes    127.0.0.1:8081  4,217    0  0 ms     198 GB
 
             term 7   index 4,217   membership index 12
             writes 6/s   commit p50 1.9 ms, p99 7.4 ms

@@ -27,16 +27,19 @@ internal sealed record TableFormat(
     /// <param name="header">
     /// The column names. A <c>&gt;</c> prefix marks a numeric column. A <c>?</c> prefix marks a column that is dropped
     /// if the table doesn't fit, last column first. A <c>+</c> prefix marks a column shown only on request.
+    /// In <c>lag|trails by</c>, the first name is the table heading and the second is the CSV header. Either name
+    /// selects the column.
     /// </param>
     /// <param name="rows">The rows, each with one cell per column.</param>
     internal string Of(IReadOnlyList<string> header, IEnumerable<IReadOnlyList<string>> rows)
     {
         IReadOnlyList<string>[] all = [.. rows];
-        string[] names = [.. header.Select(static name => name.TrimStart('>', '?', '+'))];
+        string[] names = [.. header.Select(static name => name.TrimStart('>', '?', '+').Split('|')[0])];
+        string[] csvNames = [.. header.Select(static name => name.TrimStart('>', '?', '+').Split('|')[^1])];
         List<int> shown =
         [
             .. Columns.Length > 0
-                ? Columns.Select(column => Find(column, names))
+                ? Columns.Select(column => IndexOf(column, csvNames) is var at and >= 0 ? at : Find(column, names))
                 : Enumerable
                     .Range(0, names.Length)
                     .Where(at => Format == OutputFormat.Wide || !header[at].StartsWith('+')),
@@ -44,7 +47,7 @@ internal sealed record TableFormat(
         if (IsCsv)
         {
             return CsvText.Of(
-                shown.Select(at => names[at].Replace(' ', '_')),
+                shown.Select(at => csvNames[at].Replace(' ', '_')),
                 all.Select(row =>
                     (IReadOnlyList<string>)
                         [
@@ -122,9 +125,12 @@ internal sealed record TableFormat(
     }
 
     // Ignores case, and treats spaces, hyphens and underscores as equivalent.
+    private static int IndexOf(string typed, string[] names) =>
+        Array.FindIndex(names, name => Normalize(name) == Normalize(typed));
+
     private static int Find(string typed, string[] names)
     {
-        int found = Array.FindIndex(names, name => Normalize(name) == Normalize(typed));
+        int found = IndexOf(typed, names);
         return found >= 0
             ? found
             : throw new FailureException(

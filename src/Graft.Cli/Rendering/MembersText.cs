@@ -14,7 +14,7 @@ internal static class MembersText
         "?voter",
         "address",
         ">index",
-        ">trails by",
+        ">lag|trails by",
         "?>seen",
         "+id",
         "+phase",
