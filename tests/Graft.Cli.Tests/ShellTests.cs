@@ -167,7 +167,7 @@ public sealed class ShellTests
         Assert.Equal("", DotCommands.Set(settings, [".nullvalue", "-"]));
         Assert.Equal("", DotCommands.Set(settings, [".consistency", "stale"]));
         Assert.Equal(
-            "mode box, nullvalue '-', consistency local\nheaders off, timer on, changes off, plan off, echo "
+            "mode box, nullvalue '-', consistency stale\nheaders off, timer on, changes off, plan off, echo "
                 + "off, bail off\n",
             DotCommands.Set(settings, [".show"])
         );

@@ -37,7 +37,7 @@ public sealed class TransitionTests
             "NAME\nturing\nhamilton\nritchie\n"
         );
         Expect("graft leader --cluster 127.0.0.1:8081 | grep -o 127.0.0.1:8080", "127.0.0.1:8080\n");
-        Expect("graft stop 127.0.0.1:8080 --cluster 127.0.0.1:8080", "removed 127.0.0.1:8080 from the cluster\n");
+        Expect("graft stop 127.0.0.1:8080 --cluster 127.0.0.1:8080", "removed node-a96fa5 from the cluster\n");
 
         Expect("graft leader --cluster 127.0.0.1:8082 | grep -vc 127.0.0.1:8080", "1\n");
         Expect(

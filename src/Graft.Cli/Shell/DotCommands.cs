@@ -202,10 +202,10 @@ internal static class DotCommands
                 settings.Consistency = ConsistencyFlags.Of(value, null, null);
                 return "";
             case ".consistency":
-                return $"{settings.Consistency}; valid values: linearizable lease stale\n";
+                return $"{NameOf(settings.Consistency)}; valid values: linearizable lease stale\n";
             case ".show":
                 return $"mode {settings.Mode.ToString().ToLowerInvariant()}, nullvalue '{settings.NullText}', "
-                    + $"consistency {settings.Consistency}\n"
+                    + $"consistency {NameOf(settings.Consistency)}\n"
                     + string.Join(", ", Switches.Select(each => $"{each.Key[1..]} {OnOff(each.Value.Get(settings))}"))
                     + "\n";
             default:
@@ -247,6 +247,10 @@ internal static class DotCommands
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int width)
             ? width
             : throw Failure.Usage($".width: expected a column width in characters, found '{text}'");
+
+    // Returns the name that .consistency accepts, which differs from the library's name for stale reads.
+    private static string NameOf(ReadConsistency level) =>
+        level.Kind == ReadConsistencyKind.Local ? "stale" : level.ToString();
 
     private static string OnOff(bool value) => value ? "on" : "off";
 

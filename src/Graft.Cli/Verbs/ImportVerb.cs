@@ -102,7 +102,7 @@ internal static class ImportVerb
             "jsonl" or "ndjson" or "json" => ImportFormat.JsonLines,
             "sql" => ImportFormat.Sql,
             _ when path != TextSource.Input && !File.Exists(path) => throw Failure.Usage(
-                $"file '{path}' does not exist"
+                $"the file '{path}' does not exist"
             ),
             "db" or "sqlite" or "sqlite3" => throw Failure.Usage(
                 $"can't import the database file '{path}'; to replace all data with this file, use graft restore",
@@ -150,7 +150,11 @@ internal static class ImportVerb
             using TextSource source = TextSource.Open(path, run.Typed.GetValue(Encoding), takesEncoding: true);
         }
 
-        return Failure.Usage($"can't detect the format of '{path}': specify --format csv, tsv, jsonl or sql");
+        return Failure.Usage(
+            run.Typed.GetValue(Format) is { } typed
+                ? $"--format: expected csv, tsv, jsonl or sql, found '{typed}'"
+                : $"can't detect the format of '{path}': specify --format csv, tsv, jsonl or sql"
+        );
     }
 
     private static long Count(Invocation run, Option<string?> flag, string expected) =>

@@ -153,7 +153,7 @@ internal static class RestoreVerb
         usesLocalTime = false;
         if (!File.Exists(path))
         {
-            throw Failure.Usage($"file '{path}' does not exist");
+            throw Failure.Usage($"the file '{path}' does not exist");
         }
 
         string copy = scratch.PathOf("restore.db");

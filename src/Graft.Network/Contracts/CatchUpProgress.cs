@@ -54,7 +54,7 @@ public sealed record CatchUpProgress
                 $"{Member.Id} has replicated the log up to index {Match}; "
                     + $"{EntriesLeft} entries behind{RateSuffix("entries")}."
             ),
-            CatchUpPhase.CaughtUp => $"{Member} has caught up.",
+            CatchUpPhase.CaughtUp => $"{Member.Id} has caught up.",
             CatchUpPhase.TooSlow =>
                 $"{Member.Id} is too slow: it is still {EntriesLeft} entries behind after ten catch-up rounds. "
                     + $"The node keeps its current role and can be removed.",
