@@ -18,8 +18,7 @@ internal enum SessionVerdict
     Fenced,
 
     /// <summary>
-    /// The session is unknown (expired, closed, evicted or never opened), or a <see cref="SingleWrite"/> was not
-    /// accepted.
+    /// The session is unknown (expired, closed, evicted or never opened), or a single write was not accepted.
     /// </summary>
     Expired,
 
