@@ -117,7 +117,7 @@ public sealed class RestoreTests
             TestTerminal imported = await new TestTerminal().ExpectAsync(6, "import", migration, "-c", peer);
 
             Assert.Contains("the cluster rejected the database", restored.Talk, StringComparison.Ordinal);
-            Assert.Contains("encoded as UTF-16le", restored.Talk, StringComparison.Ordinal);
+            Assert.Contains("must be encoded as UTF-8, but is UTF-16le", restored.Talk, StringComparison.Ordinal);
             Assert.Equal(restored.Talk, tried.Talk);
             Assert.Contains("the cluster rejected the file", imported.Talk, StringComparison.Ordinal);
             Assert.Contains("no such table: missing", imported.Talk, StringComparison.Ordinal);

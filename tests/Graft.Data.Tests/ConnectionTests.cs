@@ -58,7 +58,7 @@ public sealed class ConnectionTests(SharedServer server)
 
     /// <summary>Applications written for other databases also set Pooling=False.</summary>
     [Fact]
-    public async Task Connections_without_pooling_share_nothing()
+    public async Task Connections_without_pooling_share_only_the_index_of_the_last_write()
     {
         var settings = new GraftConnectionStringBuilder($"{server.ConnectionString};Pooling=False");
         await using var clusters = new ClusterSource(settings);
@@ -67,6 +67,7 @@ public sealed class ConnectionTests(SharedServer server)
         Cluster two = await clusters.ConnectAsync(TestContext.Current.CancellationToken);
 
         Assert.NotSame(one, two);
+        Assert.Same(one.LastWrite, two.LastWrite);
         Assert.False(one.TryUse());
         await one.LeaveAsync();
         await two.LeaveAsync();

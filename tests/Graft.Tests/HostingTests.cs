@@ -102,6 +102,18 @@ public sealed class HostingTests
     public void A_value_of_the_wrong_type_is_rejected(string key, string value, string expected) =>
         Assert.Equal(expected, Assert.Throws<InvalidOperationException>(() => Bind(new() { [key] = value })).Message);
 
+    [Theory]
+    [InlineData((16 << 20) + 1, 16 << 20, "SegmentBytes (16777217) must be a multiple of 4 KiB")]
+    [InlineData(16 << 20, int.MaxValue, "LogCacheBytes (2147483647) must be between")]
+    public void Log_sizes_are_validated_before_the_log_is_opened(int segment, int cache, string expected)
+    {
+        var options = new NodeOptions { SegmentBytes = segment, LogCacheBytes = cache };
+
+        ArgumentException invalid = Assert.Throws<ArgumentException>(() => options.Validate(hasDisk: true));
+
+        Assert.StartsWith(expected, invalid.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_Join_element_that_is_not_an_address_does_not_bootstrap_a_cluster()
     {

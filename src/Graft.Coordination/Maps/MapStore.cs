@@ -9,9 +9,6 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
     /// <summary>The maximum key length, in characters.</summary>
     internal const int KeyLengthMax = 1024;
 
-    // An allowance for a command's header. Only subtracted from the limit that the "too large" error reports.
-    private const int HeaderBytesMax = 256;
-
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan WatchPauseMax = TimeSpan.FromMilliseconds(50);
@@ -69,7 +66,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
             throw new RejectedException(
                 RejectReason.TooLarge,
                 $"The write to '{name}' is too large: {command.Length} bytes, but the limit is "
-                    + $"{maxBytes - HeaderBytesMax}. Split the write, or increase CommandBytesMax in the "
+                    + $"{maxBytes}. Split the write, or increase CommandBytesMax in the "
                     + "options of all nodes."
             );
         }
@@ -135,7 +132,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
                 if (page.IsFirst)
                 {
                     first = page;
-                    view.BeginListing();
+                    view.BeginListing(hasSkipped);
                 }
 
                 foreach (MapWatchEvent change in view.Compare(page.Records, hasSkipped))

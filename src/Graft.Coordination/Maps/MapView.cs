@@ -6,9 +6,13 @@ internal sealed class MapView
     private readonly Dictionary<string, long> _delivered = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unseen = new(StringComparer.Ordinal);
 
+    // Set while a gap in the history has not been reported, because the listing after it found no differences.
+    private bool _hasUnreportedGap;
+
     /// <summary>Starts a full listing.</summary>
-    internal void BeginListing()
+    internal void BeginListing(bool hasSkipped)
     {
+        _hasUnreportedGap = hasSkipped;
         _unseen.Clear();
         _unseen.UnionWith(_delivered.Keys);
     }
@@ -22,6 +26,7 @@ internal sealed class MapView
             if (_delivered.GetValueOrDefault(record.Key) != record.Version)
             {
                 _delivered[record.Key] = record.Version;
+                _hasUnreportedGap = false;
                 yield return new MapWatchEvent(MapChangeKind.Set, record, record.Version, hasSkipped);
             }
         }
@@ -35,6 +40,7 @@ internal sealed class MapView
         foreach (string key in _unseen)
         {
             _delivered.Remove(key, out long version);
+            _hasUnreportedGap = false;
             yield return new MapWatchEvent(
                 MapChangeKind.Removed,
                 new MapRecord(key, version, MapExpiry.Never, 0, default),
@@ -53,13 +59,20 @@ internal sealed class MapView
             if (change.Kind == MapChangeKind.Set && version < change.Version)
             {
                 _delivered[change.Record.Key] = change.Version;
-                yield return change;
+                yield return WithGap(change);
             }
             else if (change.Kind != MapChangeKind.Set && wasDelivered && version < change.Version)
             {
                 _delivered.Remove(change.Record.Key);
-                yield return change;
+                yield return WithGap(change);
             }
         }
+    }
+
+    private MapWatchEvent WithGap(MapWatchEvent change)
+    {
+        bool hasSkipped = change.HasSkipped || _hasUnreportedGap;
+        _hasUnreportedGap = false;
+        return change with { HasSkipped = hasSkipped };
     }
 }

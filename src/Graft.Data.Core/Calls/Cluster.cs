@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Graft.Client;
 using Graft.Consensus;
@@ -22,7 +23,6 @@ internal sealed class Cluster : IAsyncDisposable
     private readonly Lock _gate = new();
     private int _users;
     private bool _isRetired;
-    private ulong _lastWrite;
     private readonly TimeProvider _time;
     private long _respondedAt = long.MinValue;
 
@@ -84,12 +84,17 @@ internal sealed class Cluster : IAsyncDisposable
     /// <summary>The settings that this instance was created with.</summary>
     internal GraftConnectionStringBuilder Settings => _settings;
 
+    /// <summary>
+    /// The log index of the latest write, for session consistency. Unpooled clients of one cluster share the value.
+    /// </summary>
+    internal StrongBox<ulong> LastWrite { get; set; } = new();
+
     private ReadConsistency Consistency =>
         _settings.Consistency switch
         {
             GraftConsistency.Lease => ReadConsistency.Lease,
             GraftConsistency.Bounded => ReadConsistency.Bounded(_settings.MaxStaleness),
-            GraftConsistency.Session => ReadConsistency.AtLeast(new LogIndex(Volatile.Read(ref _lastWrite))),
+            GraftConsistency.Session => ReadConsistency.AtLeast(new LogIndex(Volatile.Read(ref LastWrite.Value))),
             GraftConsistency.Local => ReadConsistency.Local,
             _ => ReadConsistency.Linearizable,
         };
@@ -290,8 +295,10 @@ internal sealed class Cluster : IAsyncDisposable
     private void RecordWrite(ulong index)
     {
         RecordResponse();
-        ulong last = Volatile.Read(ref _lastWrite);
-        while (index > last && Interlocked.CompareExchange(ref _lastWrite, index, last) is var seen && seen != last)
+        ulong last = Volatile.Read(ref LastWrite.Value);
+        while (
+            index > last && Interlocked.CompareExchange(ref LastWrite.Value, index, last) is var seen && seen != last
+        )
         {
             last = seen;
         }

@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Graft.Client;
+using Graft.Consensus;
 
 namespace Graft.Data;
 
@@ -17,6 +20,9 @@ internal sealed class ClusterSource(
 
     private readonly Lock _gate = new();
     private readonly List<Cluster> _clusters = [];
+
+    // Session consistency must outlast an unpooled client. A log index is meaningful only in its own cluster.
+    private readonly ConcurrentDictionary<ClusterId, StrongBox<ulong>> _lastWrites = new();
     private bool _isDisposed;
 
     /// <summary>
@@ -81,6 +87,7 @@ internal sealed class ClusterSource(
         await using (own)
         {
             await own.ConnectAsync(Timeout, cancellation);
+            own.LastWrite = _lastWrites.GetOrAdd(own.Id, own.LastWrite);
             own.TryUse();
             return own;
         }

@@ -19,6 +19,9 @@ internal static unsafe partial class Epoll
     private const int Add = 1;
     private const int Modify = 3;
 
+    // EINTR.
+    private const int Interrupted = 4;
+
     private const int EventBytesMax = 16;
 
     // The structure is packed on x86-64 and on no other architecture (epoll_ctl(2), "struct epoll_event").
@@ -64,11 +67,20 @@ internal static unsafe partial class Epoll
     /// <summary>Blocks until at least one socket has an event.</summary>
     /// <param name="poller">The epoll file descriptor.</param>
     /// <param name="ready">Receives as many events and socket ids as fit.</param>
-    /// <returns>The number of events, or zero if a signal interrupted the wait or the system call failed.</returns>
+    /// <returns>The number of events, or zero if a signal interrupted the wait.</returns>
+    /// <exception cref="IOException">The system call failed. All such errors are permanent (epoll_wait(2)).</exception>
     internal static int Wait(int poller, Span<(uint Events, ulong Id)> ready)
     {
         byte* each = stackalloc byte[EventBytesMax * ready.Length];
-        int count = Math.Max(0, EpollWait(poller, each, ready.Length, -1));
+        int count = EpollWait(poller, each, ready.Length, -1);
+        if (count < 0)
+        {
+            int error = Marshal.GetLastPInvokeError();
+            return error == Interrupted
+                ? 0
+                : throw new IOException($"epoll_wait failed: {Marshal.GetPInvokeErrorMessage(error)}.");
+        }
+
         for (int i = 0; i < count; i++, each += DataOffset + sizeof(ulong))
         {
             ready[i] = (

@@ -58,6 +58,14 @@ internal sealed partial class ProxyLog(ILogger? logger, ListenRule rule, TimePro
         }
     }
 
+    internal void AcceptFailed(string reason)
+    {
+        if (logger is not null && TryBegin() is { } others)
+        {
+            Events.Lost(logger, $"Could not accept a connection on {rule}: {reason}.{others}");
+        }
+    }
+
     // Returns the suffix that counts suppressed messages, or null if this message is suppressed too.
     private string? TryBegin()
     {

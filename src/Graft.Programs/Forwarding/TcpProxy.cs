@@ -110,7 +110,7 @@ internal sealed class TcpProxy : IAsyncDisposable
             catch (SocketException exception)
             {
                 // Usually the process is out of file descriptors. Wait for another connection to close.
-                _log.Lost(exception.Message);
+                _log.AcceptFailed(exception.Message);
                 await Task.Delay(Pause, _time, CancellationToken.None);
             }
         }

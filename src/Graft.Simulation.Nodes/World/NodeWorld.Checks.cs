@@ -156,8 +156,10 @@ public sealed partial class NodeWorld
         {
             LogVerdict log = LogTools.Verify(node.Disk);
             CheckMembers(node);
+
+            // Damaged files always produce notes. A loss that the node itself recorded produces none.
             _history.Require(
-                log.State == LogState.Sound,
+                log is { State: LogState.Sound } or { State: LogState.Damaged, Notes.IsEmpty: true },
                 $"a graceful shutdown must leave an intact log: the log of {node.Name} is {log.State}. "
                     + $"{log.Explanation}"
             );

@@ -39,10 +39,10 @@ public sealed record SimulationReport
     {
         string sums = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Seeds} seeds, {Simulated:hh\\:mm\\:ss} simulated, {Writes} writes and {Reads} reads completed, "
-                + $"{Faults} faults"
+            $"{Seeds} seeds, {(long)Simulated.TotalHours:00}:{Simulated:mm\\:ss} simulated, {Writes} writes and "
+                + $"{Reads} reads completed, {Faults} faults"
         );
-        return IsLinearizable ? $"linearizable: {sums}" : $"NOT linearizable, seed {FailedSeed}: {Failure} ({sums})";
+        return IsLinearizable ? $"linearizable: {sums}" : $"FAILED, seed {FailedSeed}: {Failure} ({sums})";
     }
 
     internal SimulationReport With(NodeSeedReport seed) =>

@@ -7,23 +7,39 @@ namespace Graft.Sqlite;
 /// the commands.
 /// </summary>
 /// <remarks>
-/// One thread writes, and any thread may read. Results over 1 KiB usually consist of rows and are not kept, even if
-/// they include a failure.
+/// One thread writes, and any thread may read. Results over 1 KiB share a budget of 4 MiB, and the oldest are evicted
+/// first. Results are decoded only on lookup, so that applying an entry doesn't pay for it.
 /// </remarks>
 internal sealed class RecentResultCache
 {
     private const int Kept = 2048;
-    private const int BytesMax = 1024;
+    private const int SmallBytesMax = 1024;
+    private const int LargeBudget = 4 << 20;
 
     private readonly ulong[] _indexes = new ulong[Kept];
     private readonly byte[]?[] _results = new byte[]?[Kept];
+    private readonly Queue<(int Slot, byte[] Result)> _large = new();
+    private long _largeBytes;
 
     internal void Record(LogIndex index, byte[]? result)
     {
         int slot = (int)(index.Value % Kept);
         Volatile.Write(ref _indexes[slot], 0);
-        Volatile.Write(ref _results[slot], result?.Length <= BytesMax ? result : null);
+        Volatile.Write(ref _results[slot], result?.Length <= LargeBudget ? result : null);
         Volatile.Write(ref _indexes[slot], index.Value);
+        if (result is { Length: > SmallBytesMax and <= LargeBudget })
+        {
+            _large.Enqueue((slot, result));
+            _largeBytes += result.Length;
+            while (_largeBytes > LargeBudget)
+            {
+                (int oldSlot, byte[] old) = _large.Dequeue();
+                _largeBytes -= old.Length;
+
+                // The slot may belong to a later entry by now.
+                Interlocked.CompareExchange(ref _results[oldSlot], null, old);
+            }
+        }
     }
 
     /// <summary>

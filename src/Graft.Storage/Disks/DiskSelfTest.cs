@@ -49,7 +49,7 @@ public static class DiskSelfTest
         {
             // A full disk does not imply that fsync is unreliable, and a node that refused to start could not vote in
             // elections.
-            return new DiskSelfTestResult(null);
+            return new DiskSelfTestResult(null, isComplete: false);
         }
         catch (DiskException failure)
         {

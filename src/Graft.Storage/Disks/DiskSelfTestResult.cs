@@ -6,7 +6,10 @@ namespace Graft.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiskSelfTestResult
 {
-    internal DiskSelfTestResult(string? failure) => Failure = failure;
+    private readonly bool _isComplete;
+
+    internal DiskSelfTestResult(string? failure, bool isComplete = true) =>
+        (Failure, _isComplete) = (failure, isComplete);
 
     /// <summary>Whether the test found no reason to distrust the directory's durability.</summary>
     public bool Passed => Failure is null;
@@ -17,5 +20,10 @@ public sealed class DiskSelfTestResult
     /// <inheritdoc/>
     public override string ToString() =>
         Failure
-        ?? "The data directory passed the disk self-test: write, fsync, read-back and fsync error reporting all work.";
+        ?? (
+            _isComplete
+                ? "The data directory passed the disk self-test: write, fsync, read-back and fsync error reporting "
+                    + "all work."
+                : "The disk self-test did not complete, because the disk is full. Free some space and run it again."
+        );
 }

@@ -173,8 +173,10 @@ public static class LogTools
         ArgumentNullException.ThrowIfNull(disk);
         using var reading = new LogReading(disk, Directory, Describe(disk));
         LogRecovery recovery = reading.Recovery;
+
+        // A loss that an earlier start recorded counts until the node has recovered the entries.
         LogState state =
-            recovery.Scan.IsDamaged ? LogState.Damaged
+            recovery.Scan.IsDamaged || recovery.Groups.Any(group => group.Log.Lost is not null) ? LogState.Damaged
             : recovery.Scan.IsTorn ? LogState.Torn
             : LogState.Sound;
         var walk = new LogWalk(disk, Directory, DirectorySalt.Of(disk, Directory, Describe(disk), out _));

@@ -228,10 +228,7 @@ public sealed class NodeOptions
         return copy;
     }
 
-    /// <summary>
-    /// Validates the options, as starting a node does. The ranges of <see cref="SegmentBytes"/> and
-    /// <see cref="LogCacheBytes"/> are checked only when the log is opened.
-    /// </summary>
+    /// <summary>Validates the options, as starting a node does.</summary>
     /// <param name="hasDisk">
     /// Whether <see cref="NodeSeams.Disk"/> is supplied, in which case <see cref="DataDirectory"/> is not required.
     /// </param>
@@ -269,7 +266,15 @@ public sealed class NodeOptions
                 + "one network message."
         );
         Require(
-            CommandBytesMax + 128 <= Math.Min(LogCacheBytes / 8, SegmentBytes / 4),
+            SegmentBytes is >= 64 << 10 and <= 1 << 30 && SegmentBytes % 4096 == 0,
+            $"SegmentBytes ({SegmentBytes}) must be a multiple of 4 KiB between 64 KiB and 1 GiB."
+        );
+        Require(
+            LogCacheBytes is >= 64 << 10 and <= 1 << 30,
+            $"LogCacheBytes ({LogCacheBytes}) must be between 64 KiB and 1 GiB."
+        );
+        Require(
+            CommandBytesMax + 128L <= Math.Min(LogCacheBytes / 8, SegmentBytes / 4),
             $"CommandBytesMax ({CommandBytesMax}) plus 128 bytes must be at most an eighth of LogCacheBytes "
                 + $"({LogCacheBytes}) and a quarter of SegmentBytes ({SegmentBytes})."
         );

@@ -96,17 +96,28 @@ internal static class StatusExplanation
         }
     }
 
+    // During a membership change, an election requires a majority of both the new and the old voters.
     private static string? OfQuorum(GroupStatus status) =>
         status is { Raft.Leader: null, Removed: null }
-        && CountReachable(status) is var (reachable, voters)
-        && voters > 0
-        && reachable <= voters / 2
+            ? OfQuorum(status, status.Membership.IncomingVoters) ?? OfQuorum(status, status.Membership.OutgoingVoters)
+            : null;
+
+    private static string? OfQuorum(GroupStatus status, ReadOnlySpan<NodeId> voters)
+    {
+        int reachable = 0;
+        foreach (NodeId voter in voters)
+        {
+            reachable += voter == status.Node || IsReachable(status, voter) ? 1 : 0;
+        }
+
+        return reachable < new MajorityQuorum(voters.Length).Size
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"No quorum: only {reachable} of {voters} voters can be reached, and electing a leader requires a "
-                    + $"majority. Start the other nodes, or check the network."
+                $"No quorum: only {reachable} of {voters.Length} voters can be reached, and electing a leader requires "
+                    + $"a majority. Start the other nodes, or check the network."
             )
             : null;
+    }
 
     private static IEnumerable<string> OfPeers(GroupStatus status)
     {
@@ -192,22 +203,6 @@ internal static class StatusExplanation
                     + $"Writes are rejected when the queue is full. Reduce the write concurrency."
             );
         }
-    }
-
-    private static (int Reachable, int Voters) CountReachable(GroupStatus status)
-    {
-        int voters = 0;
-        int reachable = 0;
-        foreach (Member member in status.Membership.Members)
-        {
-            if (member.IsVoter)
-            {
-                voters++;
-                reachable += member.Id == status.Node || IsReachable(status, member.Id) ? 1 : 0;
-            }
-        }
-
-        return (reachable, voters);
     }
 
     // A missing link doesn't show that the peer is unreachable.

@@ -254,6 +254,19 @@ public sealed class DictionaryTests
             clockMoves: true
         );
 
+    [Fact]
+    public void A_gap_that_leaves_no_difference_is_reported_with_the_next_change()
+    {
+        var view = new MapView();
+        view.BeginListing(hasSkipped: true);
+        Assert.Empty(view.EndListing(hasSkipped: true));
+
+        Assert.Equal([true, false], view.Follow([Set(1), Set(2)]).Select(static change => change.HasSkipped));
+
+        static MapWatchEvent Set(long version) =>
+            new(MapChangeKind.Set, new MapRecord("tea", version, MapExpiry.Never, 0, default), version, false);
+    }
+
     // A separate method, because in async code the analyzers require CancelAsync, which would run outside the
     // simulation.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();

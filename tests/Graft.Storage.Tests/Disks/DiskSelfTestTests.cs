@@ -57,6 +57,9 @@ public sealed class DiskSelfTestTests : IDisposable
     {
         _calls.Fail(call, FaultyCalls.ENOSPC);
 
-        Assert.True(DiskSelfTest.Run(new FileDisk(_directory.Path, _calls)).Passed);
+        DiskSelfTestResult result = DiskSelfTest.Run(new FileDisk(_directory.Path, _calls));
+
+        Assert.True(result.Passed);
+        Assert.Contains("did not complete, because the disk is full", result.ToString(), StringComparison.Ordinal);
     }
 }

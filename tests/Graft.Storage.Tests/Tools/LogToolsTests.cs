@@ -81,6 +81,23 @@ public sealed class LogToolsTests
     }
 
     [Fact]
+    public void A_loss_that_an_earlier_start_recorded_is_reported()
+    {
+        var disk = new MemoryDisk();
+        WriteAheadLog log = Open(disk);
+        log.Append(G, term: 1, first: 1, last: 2);
+        LogWrite loss = Truncation(G, after: 1);
+        loss.Lost = new LostEntries(null);
+        log.Commit(loss);
+        log.Close();
+
+        LogVerdict verdict = LogTools.Verify(disk);
+
+        Assert.Equal(LogState.Damaged, verdict.State);
+        Assert.Contains("g7 still has entries up to", verdict.Explanation, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Records_out_of_their_chain_and_of_another_segment_are_named()
     {
         HostileLog chain = Healthy(truncates: false);

@@ -296,6 +296,18 @@ public sealed class StatusTests
             Assert.All(status.Peers, peer =>
                 Assert.Contains($"{peer.Node} at ", status.Explain(), StringComparison.Ordinal)
             );
+
+            // Three of these five voters are reachable, but only one of the three old voters is.
+            Membership joint = Membership.Of([
+                .. status.Membership.Members.ToArray().Select(static member => member with { VotesInOutgoing = true }),
+                new Member(new NodeId(901), MemberRole.Voter),
+                new Member(new NodeId(902), MemberRole.Voter),
+            ]);
+            Assert.StartsWith(
+                "No quorum: only 1 of 3 voters can be reached",
+                (status with { Membership = joint }).Explain(),
+                StringComparison.Ordinal
+            );
         });
 
     [Fact]
