@@ -75,8 +75,9 @@ groups:
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} reports that the archive is failing: run graft doctor" }
 
+      # A witness needs no archive. A node that can't authenticate the scrape exports no archive metrics.
       - alert: GraftArchiveNotConfigured
-        expr: (up{job="graft"} == 1 unless on (instance) graft_archive_failing) and on (job) graft_archive_failing
+        expr: (up{job="graft"} == 1 unless on (instance) (graft_archive_failing or graft_group_witness == 1 or graft_accounts_unavailable)) and on (job) graft_archive_failing
         for: 30s
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} has no archive configured, but other nodes do" }

@@ -31,4 +31,7 @@ internal enum ArchiveError
 
     /// <summary>The object was written by a newer version of Graft.</summary>
     Newer,
+
+    /// <summary>Reads of this object keep failing, although the storage serves other objects.</summary>
+    Unreadable,
 }

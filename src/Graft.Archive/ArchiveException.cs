@@ -15,7 +15,8 @@ internal sealed class ArchiveException(ArchiveError error, string message, Excep
 
     /// <summary>Whether the error concerns only <see cref="Object"/>, so that other objects may be readable.</summary>
     internal bool IsOfObject =>
-        Object is not null && Error is ArchiveError.NotFound or ArchiveError.Damaged or ArchiveError.WrongKey;
+        Object is not null
+        && Error is ArchiveError.NotFound or ArchiveError.Damaged or ArchiveError.WrongKey or ArchiveError.Unreadable;
 
     internal static ArchiveException IncompleteListing(string location) =>
         new(ArchiveError.Failed, $"The storage service returned an incomplete listing of {location}. Try again.");

@@ -8,10 +8,12 @@ internal static class ArchiveStores
     /// <param name="time">The clock.</param>
     /// <exception cref="ArchiveException">A bucket URL has no region.</exception>
     internal static IArchiveStore Open(ArchiveUrl url, TimeProvider time) =>
-        url switch
-        {
-            FolderUrl folder => new FolderStore(folder.Path, time),
-            BucketUrl bucket => new BucketStore(bucket, Environment.GetEnvironmentVariable, time),
-            _ => throw new ArgumentException($"Unsupported archive URL: {url}.", nameof(url)),
-        };
+        new DiagnosingStore(
+            url switch
+            {
+                FolderUrl folder => new FolderStore(folder.Path, time),
+                BucketUrl bucket => new BucketStore(bucket, Environment.GetEnvironmentVariable, time),
+                _ => throw new ArgumentException($"Unsupported archive URL: {url}.", nameof(url)),
+            }
+        );
 }

@@ -343,7 +343,7 @@ internal sealed class BucketStore : IArchiveStore
     private string KeyOf(string name) => _url.Prefix.Length == 0 ? name : $"{_url.Prefix}/{name}";
 
     // Returns the object's length, or null if the object doesn't exist. A HEAD response has no error body, so after any
-    // other error we send a list request, whose response includes the error code.
+    // other error response we send a list request, whose response includes the error code.
     private Task<long?> FindAsync(string name, CancellationToken cancellation) =>
         RequestAsync<long?>(
             name,

@@ -31,6 +31,9 @@ internal sealed record Inventory(
     /// </summary>
     internal bool HasLostTails { get; init; }
 
+    /// <summary>The heartbeats of all groups and epochs.</summary>
+    internal IReadOnlyList<HeartbeatName> Heartbeats { get; init; } = [];
+
     /// <summary>The listed tails that weren't read, because they appeared late or weren't found.</summary>
     internal IReadOnlyList<TailName> UnreadTails { get; init; } = [];
 
@@ -117,7 +120,10 @@ internal sealed record Inventory(
             unfinished,
             [.. named.Select(static each => each.Name).OfType<EngineName>()],
             named.Sum(static each => each.Bytes)
-        );
+        )
+        {
+            Heartbeats = [.. named.Select(static each => each.Name).OfType<HeartbeatName>()],
+        };
 
         GroupParts PartsOf(GroupId group, Epoch epoch)
         {

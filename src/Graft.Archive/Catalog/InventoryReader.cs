@@ -105,7 +105,15 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
             {
                 known.Add(name, read);
             }
-            else if (result.Failure is { Error: ArchiveError.Damaged or ArchiveError.WrongKey or ArchiveError.Newer })
+            else if (
+                result.Failure is
+                {
+                    Error: ArchiveError.Damaged
+                        or ArchiveError.WrongKey
+                        or ArchiveError.Newer
+                        or ArchiveError.Unreadable
+                }
+            )
             {
                 damaged.Add(result.Failure);
             }

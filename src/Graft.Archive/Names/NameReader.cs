@@ -30,6 +30,16 @@ internal static class NameReader
                     NameText.Base => ReadBase(new(cluster), new(groupId), new(epochValue), parts),
                     NameText.Skip when parts is [string index] && NameText.TryRead(index, out ulong skipped) =>
                         new SkipName(new(cluster), new(groupId), new(epochValue), new(skipped)),
+                    NameText.Heartbeat
+                        when parts is [string time, string last]
+                            && NameText.TryRead(time, out DateTimeOffset made)
+                            && NameText.TryRead(last, out ulong archived) => new HeartbeatName(
+                        new(cluster),
+                        new(groupId),
+                        new(epochValue),
+                        made,
+                        new(archived)
+                    ),
                     _ => null,
                 },
             _ => null,

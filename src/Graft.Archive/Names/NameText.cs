@@ -11,6 +11,7 @@ internal static class NameText
     internal const string Log = "log";
     internal const string Base = "base";
     internal const string Skip = "skip";
+    internal const string Heartbeat = "heartbeat";
     internal const string Engines = "engines";
 
     private const string TimeFormat = "yyyyMMdd'T'HHmmssfffffff";

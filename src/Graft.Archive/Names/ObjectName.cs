@@ -90,6 +90,21 @@ internal sealed record SkipName(ClusterId Cluster, GroupId Group, Epoch Epoch, L
         $"{OfGroup(Cluster, Group)}{NameText.Of(Epoch.Value)}/{NameText.Skip}/{NameText.Of(Index.Value)}";
 }
 
+/// <summary>The name of a heartbeat: an empty object that shows how current the archive is.</summary>
+/// <param name="Cluster">The cluster.</param>
+/// <param name="Group">The group.</param>
+/// <param name="Epoch">The cluster's epoch.</param>
+/// <param name="Time">A time by the leader's clock.</param>
+/// <param name="Index">The last entry uploaded. No later write was committed before that time.</param>
+internal sealed record HeartbeatName(ClusterId Cluster, GroupId Group, Epoch Epoch, DateTimeOffset Time, LogIndex Index)
+    : ObjectName(Cluster)
+{
+    /// <summary>The name prefix of all heartbeats of this group and epoch.</summary>
+    internal string Prefix => $"{OfGroup(Cluster, Group)}{NameText.Of(Epoch.Value)}/{NameText.Heartbeat}/";
+
+    public override string ToString() => $"{Prefix}{NameText.Of(Time)}-{NameText.Of(Index.Value)}";
+}
+
 /// <summary>The name of the SQLite library that applied the log.</summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Sha256">The file's SHA-256, as 64 lowercase hexadecimal digits.</param>

@@ -10,6 +10,9 @@ internal sealed record GroupListing(
     IReadOnlyList<BaseName> Unfinished
 )
 {
+    /// <summary>The group's heartbeats, listed no later than the other objects.</summary>
+    internal IReadOnlyList<HeartbeatName> Heartbeats { get; init; } = [];
+
     /// <summary>Looks for evidence of writes after the last entry in <see cref="Histories"/>.</summary>
     /// <param name="now">The current time. Later timestamps come from a wrong clock and prove nothing.</param>
     /// <returns>The error for an unusable object that has or implies such writes, or null if there is none.</returns>
@@ -24,6 +27,21 @@ internal sealed record GroupListing(
         if (newest?.Skips.FirstOrDefault(skip => !(skip.Index < newest.Known?.Last)) is { } marker)
         {
             return new(ArchiveError.NotFound, $"{marker} announces a later entry, which is missing.");
+        }
+
+        if (
+            Heartbeats.LastOrDefault(each =>
+                newest?.Known is not { } known
+                || each.Epoch.Value > newest.Epoch.Value
+                || (each.Epoch == newest.Epoch && each.Index > known.Last)
+            ) is
+            { } heartbeat
+        )
+        {
+            return new(
+                ArchiveError.NotFound,
+                $"The leader had uploaded the log up to entry {heartbeat.Index.Value}, but that entry is missing."
+            );
         }
 
         // A snapshot can end with entries other than writes, which are archived only together with the next write.
@@ -41,8 +59,8 @@ internal sealed record GroupListing(
             );
     }
 
-    // Returns whether an object with the last known entry was created after the unreadable tail.
-    private static bool IsSuperseded(ArchiveException unreadable, GroupHistory? history, DateTimeOffset now)
+    // Returns whether an object created after the unreadable tail shows that the last known entry is the newest.
+    private bool IsSuperseded(ArchiveException unreadable, GroupHistory? history, DateTimeOffset now)
     {
         if (history?.Known is not { } known || ObjectName.Parse(unreadable.Object ?? "") is not TailName tail)
         {
@@ -50,6 +68,9 @@ internal sealed record GroupListing(
         }
 
         return history.Bases.Any(each => each.Last == known.Last && IsLater(each.Name.Time, ClockCheck.Tolerance))
+            || Heartbeats.Any(each =>
+                each.Epoch == history.Epoch && each.Index <= known.Last && IsLater(each.Time, ClockCheck.Tolerance)
+            )
             || history.Pieces.Any(piece =>
                 piece.Last == known.Last
                 && (

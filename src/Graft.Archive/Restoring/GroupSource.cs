@@ -24,6 +24,9 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
         // with the unchanged keys.
         var reader = new InventoryReader(Store, Cluster, Keys.AcceptingPlain());
         Inventory found = await reader.ReadAsync(cancellation);
+
+        // A heartbeat in a later listing may refer to a tail that appeared too late to be read.
+        HeartbeatName[] heartbeats = [.. found.Heartbeats.Where(each => each.Group == Group)];
         TailName[] unread = [.. found.UnreadTails];
         for (int listings = 1; listings < ListingsMax && (found.HasLostTails || unread.Length > 0); listings++)
         {
@@ -42,6 +45,46 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
                 ],
                 [.. found.Damaged, .. unread.Select(tail => ArchiveException.NotFound(Store.Location, $"{tail}"))],
                 [.. found.Unfinished.Where(each => each.Group == Group)]
-            );
+            )
+            {
+                Heartbeats = heartbeats,
+            };
+    }
+
+    /// <summary>Finds the newest heartbeat that is authentic and isn't dated in the future.</summary>
+    /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
+    internal async Task<HeartbeatName?> FindHeartbeatAsync(DateTimeOffset now, CancellationToken cancellation)
+    {
+        for (int listings = 1; ; listings++)
+        {
+            HeartbeatName? newest = (await Store.ListAllAsync(ObjectName.OfGroup(Cluster, Group), cancellation))
+                .Select(static each => ObjectName.Parse(each.Name))
+                .OfType<HeartbeatName>()
+                .LastOrDefault(each => !ClockCheck.IsFuture(each.Time, now));
+            if (newest is null)
+            {
+                return null;
+            }
+
+            try
+            {
+                using ObjectReader reader = await ObjectReader.OpenAsync(
+                    Store,
+                    newest.ToString(),
+                    Keys,
+                    ObjectHeader.Size * 4,
+                    cancellation
+                );
+                return await reader.ReadAsync(new byte[1], cancellation) == 0 ? newest : null;
+            }
+            catch (ArchiveException exception) when (exception.IsOfObject)
+            {
+                // The leader may have just replaced the heartbeat.
+                if (exception.Error != ArchiveError.NotFound || listings == ListingsMax)
+                {
+                    return null;
+                }
+            }
+        }
     }
 }

@@ -13,7 +13,7 @@ namespace Graft.Archive;
 /// <para>
 /// The store never creates the directory: if the archive's disk weren't mounted, the archive would fill a different
 /// disk. For the same reason, a directory that suddenly becomes empty is an error, because only the mount point may be
-/// left.
+/// left. <see cref="ReinitializeAsync"/> clears that error.
 /// </para>
 /// </remarks>
 internal sealed class FolderStore : IArchiveStore
@@ -112,6 +112,18 @@ internal sealed class FolderStore : IArchiveStore
             cancellation
         );
 
+    // The subdirectory also satisfies the check on all other nodes that share the directory.
+    public Task ReinitializeAsync(CancellationToken cancellation) =>
+        _calls.RunAsync(
+            Writing,
+            () =>
+            {
+                _open().CreateDirectory(Writing);
+                return true;
+            },
+            cancellation
+        );
+
     public void Dispose() => _calls.Dispose();
 
     private static FileDisk OpenFolder(string path) =>
@@ -140,7 +152,7 @@ internal sealed class FolderStore : IArchiveStore
             throw new ArchiveException(
                 ArchiveError.Away,
                 $"{Location} contained an archive but is now empty. Check that the disk is mounted. "
-                    + "To start a new archive in this directory, restart all nodes one at a time."
+                    + "To start a new archive in this directory, run 'graft archive snapshot'."
             );
         }
 

@@ -37,4 +37,7 @@ internal interface IArchiveStore : IDisposable
 
     /// <summary>Deletes an object. Succeeds if the object doesn't exist.</summary>
     Task DeleteAsync(string name, CancellationToken cancellation);
+
+    /// <summary>Accepts an emptied location as the archive. Call only on an operator's request.</summary>
+    Task ReinitializeAsync(CancellationToken cancellation) => Task.CompletedTask;
 }

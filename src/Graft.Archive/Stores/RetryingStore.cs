@@ -31,6 +31,11 @@ internal sealed class RetryingStore(IArchiveStore inner, TimeProvider time) : IA
 
     public void Dispose() => inner.Dispose();
 
+    private static bool IsTransient(ArchiveException exception) =>
+        exception is { Error: ArchiveError.Unreadable, InnerException: ArchiveException cause }
+            ? IsTransient(cause)
+            : exception.Error is ArchiveError.Away or ArchiveError.Slow or ArchiveError.Failed;
+
     private async Task<T> RetryAsync<T>(Func<Task<T>> call, CancellationToken cancellation)
     {
         for (int attempt = 1; ; attempt++)
@@ -41,11 +46,7 @@ internal sealed class RetryingStore(IArchiveStore inner, TimeProvider time) : IA
                 _hasResponded = true;
                 return result;
             }
-            catch (ArchiveException exception)
-                when (_hasResponded
-                    && attempt < AttemptsMax
-                    && exception.Error is ArchiveError.Away or ArchiveError.Slow or ArchiveError.Failed
-                )
+            catch (ArchiveException exception) when (_hasResponded && attempt < AttemptsMax && IsTransient(exception))
             {
                 await Task.Delay(FirstPause * (1 << (attempt - 1)), time, cancellation);
             }

@@ -28,7 +28,7 @@ internal sealed record ArchiveLocation(IArchiveStore Store, ClusterId Cluster, A
         }
         catch (ArchiveException forbidden) when (forbidden.Error == ArchiveError.Refused)
         {
-            // Leaving the object in place is harmless.
+            // The object remains. Callers that replace an object must allow for that.
         }
     }
 
@@ -48,6 +48,7 @@ internal sealed record ArchiveLocation(IArchiveStore Store, ClusterId Cluster, A
                         or ArchiveError.Damaged
                         or ArchiveError.WrongKey
                         or ArchiveError.Newer
+                        or ArchiveError.Unreadable
             )
         {
             return [];

@@ -15,7 +15,8 @@ internal sealed class ArchiveMaintenance(
     GroupVerifier verifier,
     BaseSender bases,
     TimeSpan retention,
-    TimeProvider time
+    TimeProvider time,
+    Uptime clock
 )
 {
     private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(10);
@@ -33,10 +34,9 @@ internal sealed class ArchiveMaintenance(
     // Each run lists all of the group's objects, so a large archive is listed less often.
     private static readonly TimeSpan IntervalPerObject = TimeSpan.FromMilliseconds(3);
 
-    // Limits the reads of one cleanup in a store that forbids deletion, where tails accumulate.
+    // One cleanup lists all tails, but reads only this many of the oldest. They accumulate if deletion is forbidden.
     private const int TailsCleanedMax = 4096;
 
-    private readonly Uptime _clock = new(time);
     private TimeSpan _interval = IntervalMin;
     private TimeSpan _fillInterval = IntervalMin;
     private TimeSpan _nextPoll;
@@ -44,6 +44,9 @@ internal sealed class ArchiveMaintenance(
     private TimeSpan? _baseDueSince;
     private LogIndex _seen;
     private int _objects;
+
+    // The end of the sealed log in an earlier listing, which the verifier may not have read yet.
+    private (LogIndex Last, TimeSpan At)? _unverified;
 
     /// <summary>Whether the last run found that a base snapshot is due.</summary>
     internal bool IsBaseDue => _baseDueSince is not null;
@@ -61,7 +64,7 @@ internal sealed class ArchiveMaintenance(
     /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
     internal async Task PollAsync(Func<string, bool> isOwnTail, CancellationToken cancellation)
     {
-        TimeSpan now = _clock.Now;
+        TimeSpan now = clock.Now;
         if (now < _nextPoll)
         {
             return;
@@ -77,7 +80,7 @@ internal sealed class ArchiveMaintenance(
             _interval = IntervalMin;
         }
 
-        _nextPoll = _clock.Now + _interval + (IntervalPerObject * _objects);
+        _nextPoll = clock.Now + _interval + (IntervalPerObject * _objects);
     }
 
     // Returns the delay until the next run.
@@ -93,10 +96,12 @@ internal sealed class ArchiveMaintenance(
             isOwnTail,
             cancellation
         );
+        TimeSpan? checkedAt = verifier.CheckedAt;
         LogIndex last = history?.Known?.Last ?? default;
         if (history is not null)
         {
-            if (MayUpload && await FillGapsAsync(history, cancellation))
+            GroupHistory intact = verifier.WithoutDamaged(history);
+            if (MayUpload && await FillGapsAsync(history, intact, cancellation))
             {
                 // Back off if the gap remains, because the store may be discarding the uploads.
                 TimeSpan pause = _fillInterval;
@@ -105,9 +110,9 @@ internal sealed class ArchiveMaintenance(
             }
 
             _fillInterval = IntervalMin;
-            if (MayUpload || history.Logged.Count <= 1)
+            if (MayUpload || intact.Logged.Count <= 1)
             {
-                retentionFloor.Release(group.Id, history.LastLogged);
+                ReleaseVerified(intact.LastLogged, checkedAt);
             }
         }
 
@@ -128,9 +133,21 @@ internal sealed class ArchiveMaintenance(
             : IntervalMax;
     }
 
+    // The log is the only other copy of a segment, so keep the entries until a verification round has seen the segment.
+    private void ReleaseVerified(LogIndex sealedThrough, TimeSpan? checkedAt)
+    {
+        if (_unverified is var (last, at) && checkedAt > at)
+        {
+            retentionFloor.Release(group.Id, LogIndex.Min(last, sealedThrough));
+            _unverified = null;
+        }
+
+        _unverified ??= (sealedThrough, clock.Now);
+    }
+
     // A leader that caught up from a snapshot lacks the earlier entries and leaves a gap in the archive, but another
-    // member may still have those entries. Returns whether this node uploaded any.
-    private async Task<bool> FillGapsAsync(GroupHistory history, CancellationToken cancellation)
+    // member may still have those entries. A corrupt segment is a gap too. Returns whether this node uploaded any.
+    private async Task<bool> FillGapsAsync(GroupHistory history, GroupHistory intact, CancellationToken cancellation)
     {
         if (history.Pieces.Count == 0)
         {
@@ -139,7 +156,7 @@ internal sealed class ArchiveMaintenance(
 
         bool hasSent = false;
         IReadOnlyList<IndexRange> logged = history.Logged;
-        foreach (IndexRange gap in new IndexRange(logged[0].First, logged[^1].Last).Without(logged))
+        foreach (IndexRange gap in new IndexRange(logged[0].First, logged[^1].Last).Without(intact.Logged))
         {
             LogIndex first = LogIndex.Max(gap.First, (await group.FindStartAsync(cancellation)).Next);
             EntryMark before =
@@ -154,13 +171,12 @@ internal sealed class ArchiveMaintenance(
                 }
 
                 await SealedSegmentStore.WriteSkipsAsync(archive, group.Id, group.Epoch, entries, cancellation);
-                await SealedSegmentStore.SendAsync(
+                hasSent |= await SealedSegmentStore.SendAsync(
                     archive,
                     new LogPart(group.Id, group.Epoch, before, entries),
                     cancellation
                 );
                 (first, before) = (entries[^1].Id.Index.Next, EntryMark.Of(entries[^1]));
-                hasSent = true;
             }
         }
 
@@ -170,7 +186,7 @@ internal sealed class ArchiveMaintenance(
     private async Task SendBaseIfDueAsync(GroupHistory? history, CancellationToken cancellation)
     {
         LogIndex start = await group.FindStartAsync(cancellation);
-        TimeSpan now = _clock.Now;
+        TimeSpan now = clock.Now;
         BaseSnapshotDue need = BaseSchedule.Evaluate(history, start, time.GetUtcNow());
         _baseDueSince = need == BaseSnapshotDue.None ? null : _baseDueSince ?? now;
         TimeSpan stagger = need == BaseSnapshotDue.Urgent ? StaggerIfUrgent : Stagger;
@@ -196,9 +212,7 @@ internal sealed class ArchiveMaintenance(
         }
 
         // Older objects must not expire in favor of a corrupt base snapshot.
-        GroupHistory intact = verifier.Damaged.Aggregate(current, static (rest, each) =>
-            rest.Without(each.Object ?? "")
-        );
+        GroupHistory intact = verifier.WithoutDamaged(current);
         DateTimeOffset now = time.GetUtcNow();
         (DateTimeOffset since, LogIndex through) = Retention.FindCutoff(intact, now, retention);
         GroupHistory[] histories = [.. found.Histories.Select(each => each == current ? intact : each)];
@@ -207,11 +221,23 @@ internal sealed class ArchiveMaintenance(
             await archive.DeleteAsync(old, cancellation);
         }
 
-        // An unfinished upload is useless once a later one is complete.
+        // An interrupted upload is useless once a later one is complete. A base snapshot that has its last part was
+        // complete once, so the missing part may be recovered until the snapshot expires.
+        LogIndex kept = intact.Bases.LastOrDefault(each => each.Name.Time <= since && each.Last <= through)?.Last
+            ?? default;
         LogIndex newest = intact.Bases is [.., var complete] ? complete.Last : default;
         foreach (BaseName broken in found.Unfinished.Where(each => each.Last.Index < newest))
         {
-            foreach (StoredObject part in await archive.Store.ListAllAsync($"{broken}-", cancellation))
+            List<StoredObject> parts = await archive.Store.ListAllAsync($"{broken}-", cancellation);
+            if (
+                broken.Last.Index >= kept
+                && parts.Exists(static part => ObjectName.Parse(part.Name) is BasePartName { BytesOfAll: not null })
+            )
+            {
+                continue;
+            }
+
+            foreach (StoredObject part in parts)
             {
                 await archive.DeleteAsync(part.Name, cancellation);
             }

@@ -42,7 +42,13 @@ internal sealed class BaseSender(
             return await SendAsync(isRequested: false, cancellation) is not null;
         }
         catch (Exception failure)
-            when (failure is ArchiveException or SnapshotException or DiskException or NotSupportedException)
+            when (failure
+                    is ArchiveException
+                        or SnapshotException
+                        or DiskException
+                        or IOException
+                        or NotSupportedException
+            )
         {
             Fail(failure);
             return false;
@@ -96,13 +102,7 @@ internal sealed class BaseSender(
         }
 
         EntryId last = snapshot.Snapshot.Last;
-        var name = BaseName.Create(
-            archive.Cluster,
-            group.Id,
-            epoch,
-            last,
-            await FindTimeAsync(last.Index, cancellation)
-        );
+        var name = BaseName.Create(archive.Cluster, group.Id, epoch, last, await FindTimeAsync(snapshot, cancellation));
         name = name with { Upload = (HashOf(node) << 32) | (name.Upload & uint.MaxValue) };
         var upload = new BaseUpload(archive.Store, name, archive.Keys, snapshot);
         int parts = 0;
@@ -129,21 +129,25 @@ internal sealed class BaseSender(
         return new(name, parts, snapshot.FileBytes, upload.Stored);
     }
 
-    // Returns the timestamp of a base snapshot that ends at the given entry. Overestimating is safe: the base snapshot
-    // is then used only for later restore points.
-    private async Task<DateTimeOffset> FindTimeAsync(LogIndex last, CancellationToken cancellation)
+    // Returns the time of the snapshot's last writes. Restores compare that time with the log's, so it must be exact.
+    // The snapshot's own log time is the second choice, because it stays in the future after a wrong clock.
+    private async Task<DateTimeOffset> FindTimeAsync(SnapshotReader snapshot, CancellationToken cancellation)
     {
         const ulong Searched = 100;
-        LogIndex first = last.Value > Searched ? new(last.Value - Searched) : new(1);
-        first = LogIndex.Max(first, (await group.FindStartAsync(cancellation)).Next);
-        EntryPage page = await group.ReadAsync(first, 1 << 20, cancellation);
-        bool isWhole = page.Entries.Count > 0 && page.Entries[^1].Id.Index >= last;
-        return (
-            isWhole
-                ? page
-                    .Entries.Where(entry => entry.Id.Index <= last)
-                    .Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload))
-                : null
-        ) ?? time.GetUtcNow();
+        LogIndex last = snapshot.Snapshot.Last.Index;
+        LogIndex next = last.Value > Searched ? new(last.Value - Searched) : new(1);
+        next = LogIndex.Max(next, (await group.FindStartAsync(cancellation)).Next);
+        var times = new List<DateTimeOffset?>();
+        while (next <= last && await group.ReadAsync(next, 1 << 20, cancellation) is { Entries: [.., var end] } page)
+        {
+            times.AddRange(
+                page.Entries.Where(entry => entry.Id.Index <= last)
+                    .Select(static entry => EntryText.TimeOf(entry.Kind, entry.Payload))
+            );
+            next = end.Id.Index.Next;
+        }
+
+        // A snapshot has no log time only if it contains no command.
+        return (next > last ? times.Max() : null) ?? SystemState.ReadTime(snapshot) ?? time.GetUtcNow();
     }
 }

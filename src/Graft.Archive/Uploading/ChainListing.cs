@@ -25,7 +25,7 @@ internal sealed class ChainListing
         }
     }
 
-    /// <summary>The base snapshot parts, sealed segments and skip markers, in name order.</summary>
+    /// <summary>The base snapshot parts, heartbeats, sealed segments and skip markers, in name order.</summary>
     internal IReadOnlyList<StoredObject> Permanent { get; }
 
     /// <summary>The newest tails, oldest first.</summary>
@@ -63,11 +63,12 @@ internal sealed class ChainListing
             return new(await store.ListAllAsync(prefix, cancellation), tails, isFull: start is null);
         }
 
-        // Names sort as base, log, skip. The second listing therefore includes the skip markers.
+        // Names sort as base, heartbeat, log, skip. The last listing therefore includes the skip markers.
         string bases = $"{prefix}{NameText.Base}/";
         return new(
             [
                 .. await store.ListAllAsync(bases, cancellation, $"{bases}{NameText.Of(start.Base.Value)}"),
+                .. await store.ListAllAsync($"{prefix}{NameText.Heartbeat}/", cancellation, start.HeartbeatsAfter),
                 .. await store.ListAllAsync(
                     prefix,
                     cancellation,
@@ -87,4 +88,8 @@ internal sealed class ChainListing
 /// <param name="Log">The first entry of the chain's first sealed segment, or a lower index.</param>
 /// <param name="TailsAfter">A name that sorts before the chain's tails.</param>
 /// <param name="ObjectsInAll">The number of permanent objects in the last full listing.</param>
-internal sealed record ChainStart(LogIndex Base, LogIndex Log, string TailsAfter, int ObjectsInAll);
+internal sealed record ChainStart(LogIndex Base, LogIndex Log, string TailsAfter, int ObjectsInAll)
+{
+    /// <summary>A name that sorts before the newest heartbeat, or empty.</summary>
+    internal string HeartbeatsAfter { get; init; } = "";
+}

@@ -13,6 +13,9 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
     /// <summary>The corrupt tails that make a restore fail although other objects contain all writes.</summary>
     internal IReadOnlyList<string> ObsoleteTails { get; init; } = [];
 
+    /// <summary>Whether another base snapshot would change nothing.</summary>
+    internal bool IsSnapshotUseless { get; init; }
+
     /// <summary>How long verification has kept finding a problem.</summary>
     internal TimeSpan Duration { get; init; }
 
@@ -20,6 +23,8 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
     internal static ChainProblem? FindIn(RestoreChain chain, ChainListing listing, CheckedObjects checks, ClusterId id)
     {
         CheckedObject[] read = [.. chain.Data.Select(checks.Find).OfType<CheckedObject>()];
+
+        // A restore reads only the names of the markers that its base snapshot covers.
         SkipName[] markers =
         [
             .. read.SelectMany(static each => each.Skipped)
@@ -30,6 +35,7 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
                         .Permanent.Where(each => checks.Find(each.Name) is { Error: not null })
                         .Select(static each => ObjectName.Parse(each.Name))
                         .OfType<SkipName>()
+                        .Where(marker => marker.Index > chain.BaseLast)
                 ),
         ];
         ChainProblem? problem =
@@ -78,18 +84,65 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
             [chain.History],
             tails,
             [.. chain.Unfinished.Where(each => each.Last.Index <= complete)]
-        );
+        )
+        {
+            Heartbeats = [.. chain.Heartbeats.Where(each => each.Index <= complete || each.Index <= chain.Last)],
+        };
         if (chain.Range is null || seen.FindLaterWrites(now) is not { } obstacle)
         {
             return null;
         }
 
-        return obstacle is { Error: ArchiveError.WrongKey, Object: { } name } && checks.Find(name) is { } locked
-            ? new(ChainProblemKind.Outdated, OfKey(locked))
-            : new(ChainProblemKind.Gap, $"A restore of the newest point would fail. {obstacle.Message}")
+        ChainProblem problem =
+            obstacle is { Error: ArchiveError.WrongKey, Object: { } name } && checks.Find(name) is { } locked
+                ? new(ChainProblemKind.Outdated, OfKey(locked))
+                : new(ChainProblemKind.Gap, $"A restore of the newest point would fail. {obstacle.Message}")
+                {
+                    ObsoleteTails =
+                        complete is not null
+                        && obstacle is { Error: ArchiveError.Damaged or ArchiveError.Unreadable, Object: { } tail }
+                            ? [tail]
+                            : [],
+                };
+        return problem with { IsSnapshotUseless = chain.BaseLast >= complete };
+    }
+
+    /// <summary>Finds an object whose name claims an entry that the cluster hasn't committed.</summary>
+    /// <remarks>Only the leader checks, because a follower may lag. Graft never deletes such an object.</remarks>
+    internal static async Task<ChainProblem?> FindStrayAsync(
+        ChainListing listing,
+        IArchivedGroup group,
+        CancellationToken cancellation
+    )
+    {
+        if (!group.IsLeader || listing.Permanent.Count == 0)
+        {
+            return null;
+        }
+
+        (string name, LogIndex last) = listing
+            .Permanent.Select(static each => (each.Name, Last: LastOf(each.Name)))
+            .MaxBy(static each => each.Last);
+        return last <= await CopyCheck.FindCommittedAsync(group, last, cancellation)
+            ? null
+            : new(
+                ChainProblemKind.Gap,
+                $"A restore of the newest point would fail, because {name} refers to entry {last.Value}, which this "
+                    + "cluster hasn't written. Move that object out of the archive, and check that no copy of this "
+                    + "cluster uses the same archive."
+            )
             {
-                ObsoleteTails =
-                    complete is not null && obstacle is { Error: ArchiveError.Damaged, Object: { } tail } ? [tail] : [],
+                IsSnapshotUseless = true,
+            };
+
+        static LogIndex LastOf(string name) =>
+            ObjectName.Parse(name) switch
+            {
+                LogName log => log.Last,
+                BasePartName part => part.Base.Last.Index,
+                SkipName skip => skip.Index,
+                HeartbeatName heartbeat => heartbeat.Index,
+                _ => default,
             };
     }
 
@@ -108,10 +161,10 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
         CheckedObject[] unreadable =
         [
             .. listing
-                .Permanent.Concat(listing.Tails)
+                .Tails.Concat(listing.Permanent)
                 .Select(each => checks.Find(each.Name))
                 .OfType<CheckedObject>()
-                .Where(static each => each.Error is not null),
+                .Where(each => each.HasOtherKey || (each.IsDamaged && MayExtend(chain, each.Listed.Name))),
         ];
         string cause =
             unreadable is [.., { HasOtherKey: true } locked] ? OfKey(locked)
@@ -122,6 +175,16 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
                 + "or bucket, and that nothing deletes or discards objects.";
         return new(kind, $"{state} {cause}");
     }
+
+    // Returns whether an object may have entries after the chain's end. Damage to other objects isn't the cause.
+    private static bool MayExtend(RestoreChain chain, string name) =>
+        ObjectName.Parse(name) switch
+        {
+            LogName log => log.Last > chain.Last,
+            BasePartName part => part.Base.Last.Index > chain.Last,
+            TailName tail => !(tail.Time < chain.FindUntil()),
+            _ => false,
+        };
 
     private static string OfKey(CheckedObject locked) =>
         $"{locked.Listed.Name} doesn't match this node's current encryption key. Start all nodes with the same "

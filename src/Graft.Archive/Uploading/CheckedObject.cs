@@ -25,6 +25,9 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
     /// <summary>The entries that this object's skip instructions refer to.</summary>
     internal IReadOnlyList<LogIndex> Skipped { get; init; } = [];
 
+    /// <summary>The error for the current key, if a follower read the object with an earlier key instead.</summary>
+    internal ArchiveException? CurrentKeyError { get; init; }
+
     internal bool HasOtherKey => Error?.Error == ArchiveError.WrongKey;
 
     internal bool IsDamaged => Error is not null && !HasOtherKey;
@@ -38,8 +41,29 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
         CancellationToken cancellation
     )
     {
-        // Only the current key counts, because a restore must not depend on a key that the operator has retired.
-        ArchiveKeys keys = archive.Keys.Current is { } key ? new(key) : ArchiveKeys.None;
+        // On the leader only the current key counts, because a restore must not depend on a retired key. A follower
+        // that is restarted first during a key rotation must still be able to verify the leader's uploads.
+        ArchiveKeys current = archive.Keys.Current is { } key ? new(key) : ArchiveKeys.None;
+        CheckedObject read = await ReadAsync(archive, current, group, listed, cancellation);
+        return
+            read.HasOtherKey
+            && !group.IsLeader
+            && await ReadAsync(archive, archive.Keys, group, listed, cancellation) is { Error: null } earlier
+            ? earlier with
+            {
+                CurrentKeyError = read.Error,
+            }
+            : read;
+    }
+
+    private static async Task<CheckedObject> ReadAsync(
+        ArchiveLocation archive,
+        ArchiveKeys keys,
+        IArchivedGroup group,
+        StoredObject listed,
+        CancellationToken cancellation
+    )
+    {
         for (bool isRetry = false; ; isRetry = true)
         {
             try
@@ -48,7 +72,8 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
                     ? await ReadLogAsync(archive.Store, keys, group, listed, name, cancellation)
                     : await ReadOtherAsync(archive.Store, keys, listed, cancellation);
             }
-            catch (ArchiveException exception) when (exception.Error == ArchiveError.Damaged && !isRetry)
+            catch (ArchiveException exception)
+                when (exception.Error is ArchiveError.Damaged or ArchiveError.Unreadable && !isRetry)
             {
                 // The download may have been at fault. Make sure before a repair uploads the whole database.
             }
@@ -58,6 +83,7 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
                             or ArchiveError.Damaged
                             or ArchiveError.WrongKey
                             or ArchiveError.Newer
+                            or ArchiveError.Unreadable
                 )
             {
                 return new(listed, exception);

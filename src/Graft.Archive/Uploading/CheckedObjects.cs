@@ -33,6 +33,19 @@ internal sealed class CheckedObjects(ArchiveLocation archive, IArchivedGroup gro
 
     internal void Forget(string name) => _all.Remove(name);
 
+    /// <summary>Marks the objects that were read with an earlier key as unusable.</summary>
+    /// <returns>Whether there were any.</returns>
+    internal bool RequireCurrentKey()
+    {
+        CheckedObject[] earlier = [.. _all.Values.Where(static each => each.CurrentKeyError is not null)];
+        foreach (CheckedObject each in earlier)
+        {
+            _all[each.Listed.Name] = each with { Error = each.CurrentKeyError, CurrentKeyError = null };
+        }
+
+        return earlier.Length > 0;
+    }
+
     /// <summary>Forgets the objects that have changed or are no longer listed.</summary>
     internal void Retain(ChainListing listing)
     {
@@ -157,7 +170,8 @@ internal sealed class CheckedObjects(ArchiveLocation archive, IArchivedGroup gro
     private bool IsTail(string name) => name.StartsWith(ObjectName.OfTails(archive.Cluster), StringComparison.Ordinal);
 
     private bool IsSaved(CheckedObject each) =>
-        each is { Error: null, LibraryChange.Value: 0, Skipped.Count: 0 } && !IsTail(each.Listed.Name);
+        each is { Error: null, CurrentKeyError: null, LibraryChange.Value: 0, Skipped.Count: 0 }
+        && !IsTail(each.Listed.Name);
 
     private void Add(CheckedObject read)
     {

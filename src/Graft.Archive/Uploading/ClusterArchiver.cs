@@ -128,6 +128,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         {
             if (Volatile.Read(ref _refused) is null)
             {
+                await _archive.Store.ReinitializeAsync(either.Token);
                 Inventory found = await _archive.ListAsync(group.Id, either.Token);
                 await CopyCheck.RunAsync(
                     _archive,
@@ -221,7 +222,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 // There is no leader, or leadership has moved. That isn't an archive failure.
                 pause = Interval;
             }
-            catch (Exception failure) when (IsExpected(failure))
+#pragma warning disable CA1031 // A loop that ended would stop archiving silently. The failure raises an alert instead.
+            catch (Exception failure)
+#pragma warning restore CA1031
             {
                 failures.Fail(failure.Message, _time.GetUtcNow());
                 pause = Pauses.After(failureCount++);
@@ -259,7 +262,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             bool mustResend = upkeep.MustResend;
             if (mustResend || !_senders.TryGetValue(group.Id, out GroupSender? sender) || sender.Epoch != group.Epoch)
             {
-                sender = await GroupSender.BeginAsync(_archive, group, upkeep.Verifier.TailsAfter, _time, cancellation);
+                sender = await GroupSender.BeginAsync(_archive, group, upkeep.Verifier, _time, cancellation);
                 sender.SendsAnyEntry = mustResend;
                 upkeep.MustResend &= !mustResend;
             }
@@ -301,6 +304,14 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 [.. _groups().Where(group => senders.ContainsKey(group.Id) && group.IsLeader)],
                 cancellation
             );
+        }
+
+        foreach (IArchivedGroup group in _groups().Where(static group => group.IsLeader))
+        {
+            if (senders.TryGetValue(group.Id, out GroupSender? sender) && sender.Epoch == group.Epoch)
+            {
+                await UpkeepOf(group).Heartbeats.PollAsync(sender, cancellation);
+            }
         }
 
         return Interval;

@@ -22,7 +22,7 @@ internal static class CopyCheck
     /// Returns whether this node uploaded a given tail. Such tails aren't read back.
     /// </param>
     /// <param name="cancellation">Cancels the check.</param>
-    /// <returns>The group's history for the current epoch, or null if there is none.</returns>
+    /// <returns>The group's history for the current epoch, without stray objects, or null if there is none.</returns>
     /// <exception cref="ArchiveConflictException">The archive has entries that this cluster doesn't.</exception>
     /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
     internal static async Task<GroupHistory?> RunAsync(
@@ -53,7 +53,18 @@ internal static class CopyCheck
         await CompareAsync(archive, [group], names, cancellation);
         return found.Histories.FirstOrDefault(each => each.Epoch.Number > epoch.Number) is { } later
             ? throw new ArchiveConflictException($"epoch {later.Epoch.Number}")
-            : history;
+            : await WithoutUncommittedAsync(group, history, cancellation);
+    }
+
+    /// <summary>Returns the commit index, confirmed by a quorum if an archived object claims a later entry.</summary>
+    internal static async Task<LogIndex> FindCommittedAsync(
+        IArchivedGroup group,
+        LogIndex claimed,
+        CancellationToken cancellation
+    )
+    {
+        LogIndex known = (await group.ReadAsync(new(ulong.MaxValue), 1, cancellation)).Committed;
+        return claimed <= known ? known : await group.ConfirmAsync(cancellation);
     }
 
     /// <summary>Compares objects with this node's log.</summary>
@@ -94,5 +105,29 @@ internal static class CopyCheck
                 }
             }
         }
+    }
+
+    // A stray object's name must not make a node skip uploads or discard its log up to that entry.
+    private static async Task<GroupHistory?> WithoutUncommittedAsync(
+        IArchivedGroup group,
+        GroupHistory? history,
+        CancellationToken cancellation
+    )
+    {
+        if (history?.Known is not { } known)
+        {
+            return history;
+        }
+
+        LogIndex committed = await FindCommittedAsync(group, known.Last, cancellation);
+        return known.Last <= committed
+            ? history
+            : new(
+                history.Group,
+                history.Epoch,
+                history.Pieces.Where(each => each.Last <= committed),
+                history.Bases.Where(each => each.Last <= committed),
+                history.Skips
+            );
     }
 }

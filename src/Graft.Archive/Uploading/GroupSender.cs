@@ -32,13 +32,13 @@ internal sealed class GroupSender
     /// </summary>
     internal bool SendsAnyEntry { get; set; }
 
-    /// <summary>Creates a sender that resumes where the archive ends.</summary>
+    /// <summary>Creates a sender that resumes where the intact sealed segments end.</summary>
     /// <exception cref="ArchiveConflictException">The archive has entries that this cluster doesn't.</exception>
     /// <exception cref="ArchiveException">The archive doesn't respond.</exception>
     internal static async Task<GroupSender> BeginAsync(
         ArchiveLocation archive,
         IArchivedGroup group,
-        string tailsAfter,
+        GroupVerifier verifier,
         TimeProvider time,
         CancellationToken cancellation
     )
@@ -47,12 +47,12 @@ internal sealed class GroupSender
             archive,
             group,
             await archive.ListAsync(group.Id, cancellation),
-            tailsAfter,
+            verifier.TailsAfter,
             static _ => false,
             cancellation
         );
         LogIndex start = await group.FindStartAsync(cancellation);
-        LogIndex done = history?.LastLogged ?? default;
+        LogIndex done = history is null ? default : verifier.WithoutDamaged(history).LastLogged;
         LogIndex begin = LogIndex.Max(start, done);
         EntryMark mark = begin > start ? await ArchiveLogComparer.MarkAsync(group, begin, cancellation) : default;
         return new(archive, group, time, new GroupProgress(begin, mark, isUrgent: start > done));

@@ -21,6 +21,7 @@ internal sealed class GroupUpkeep
     private readonly RepairBackoff _resends;
     private volatile bool _mustResend;
     private ChainProblem? _handled;
+    private bool _isLossCounted;
 
     internal GroupUpkeep(
         ArchiveLocation archive,
@@ -35,7 +36,8 @@ internal sealed class GroupUpkeep
         (_archive, _time, _resends) = (archive, time, new(clock));
         Verifier = new(archive, group, node, options, clock);
         Bases = new(archive, group, node, time, clock);
-        Maintenance = new(archive, group, retentionFloor, Verifier, Bases, options.Retention, time);
+        Maintenance = new(archive, group, retentionFloor, Verifier, Bases, options.Retention, time, clock);
+        Heartbeats = new(archive, group, time, clock);
     }
 
     internal GroupVerifier Verifier { get; }
@@ -43,6 +45,8 @@ internal sealed class GroupUpkeep
     internal BaseSender Bases { get; }
 
     internal ArchiveMaintenance Maintenance { get; }
+
+    internal HeartbeatSender Heartbeats { get; }
 
     /// <summary>Whether the leader must upload all entries after the last sealed segment again.</summary>
     internal bool MustResend
@@ -60,18 +64,24 @@ internal sealed class GroupUpkeep
                 failure.Since,
                 failure.Why
             ),
+            ({ } found, null) when Verifier.Problem is { IsSnapshotUseless: false } && !Bases.Backoff.IsDue => (
+                found.Since,
+                $"{found.Why} Repeated snapshots are up to 15 minutes apart. "
+                    + "To upload one now, run 'graft archive snapshot'."
+            ),
             (var found, _) => found,
         };
 
     /// <summary>Repairs the problem that verification found, if any. Call about once a second.</summary>
     /// <param name="mayRepair">Whether this node is the leader.</param>
     /// <param name="isUploading">Whether entries are waiting to be uploaded.</param>
-    /// <param name="onLoss">Called when the repair of lost or corrupt objects starts.</param>
+    /// <param name="onLoss">Called once per incident in which objects were lost or corrupt.</param>
     /// <param name="cancellation">Cancels the repair.</param>
     internal async Task RepairAsync(bool mayRepair, bool isUploading, Action onLoss, CancellationToken cancellation)
     {
         if (Verifier.Problem is not { } problem)
         {
+            _isLossCounted &= Verifier.HasFailed;
             if (!Maintenance.IsBaseDue)
             {
                 Bases.Failures.Succeed();
@@ -90,6 +100,18 @@ internal sealed class GroupUpkeep
             return;
         }
 
+        if (
+            !_isLossCounted
+            && (
+                problem.Kind == ChainProblemKind.Lost
+                || (problem.Kind == ChainProblemKind.Gap && Verifier.Damaged.Count > 0)
+            )
+        )
+        {
+            _isLossCounted = true;
+            onLoss();
+        }
+
         // Once per round of verification, because the store may forbid deletion.
         if (!ReferenceEquals(problem, _handled))
         {
@@ -104,11 +126,6 @@ internal sealed class GroupUpkeep
         {
             _resends.Record(TimeSpan.Zero);
             MustResend = true;
-            if (problem.Kind == ChainProblemKind.Lost)
-            {
-                onLoss();
-            }
-
             foreach (SkipName marker in problem.Markers)
             {
                 await _archive.DeleteAsync(marker.ToString(), cancellation);
@@ -116,7 +133,11 @@ internal sealed class GroupUpkeep
             }
         }
 
-        if ((problem.Kind == ChainProblemKind.Outdated || problem.Duration >= ResendTime) && !Verifier.SeesUpload)
+        if (
+            (problem.Kind == ChainProblemKind.Outdated || problem.Duration >= ResendTime)
+            && !problem.IsSnapshotUseless
+            && !Verifier.SeesUpload
+        )
         {
             await Bases.TrySendAsync(cancellation);
         }

@@ -26,6 +26,7 @@ internal sealed class GroupVerifier
 
     // A round stops reading after this long, so that a large base snapshot doesn't delay the next listing.
     private static readonly TimeSpan ReadTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DamagedInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan FullInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan FullPausePerObject = TimeSpan.FromMilliseconds(10);
 
@@ -85,6 +86,9 @@ internal sealed class GroupVerifier
     /// <summary>The problem that the last round found. Null if there was none, or if the round failed.</summary>
     internal ChainProblem? Problem => _findings is { Failure: null } found ? found.Problem : null;
 
+    /// <summary>Whether the last round failed.</summary>
+    internal bool HasFailed => _findings.Failure is not null;
+
     /// <summary>The problem to alert on, and when it began.</summary>
     internal (DateTimeOffset Since, string Why)? Trouble
     {
@@ -121,6 +125,16 @@ internal sealed class GroupVerifier
     /// <summary>The errors for the objects that are known to be corrupt, including those of older history.</summary>
     internal IReadOnlyList<ArchiveException> Damaged => _findings.Damaged;
 
+    /// <summary>When the last successful round began, by the monotonic clock.</summary>
+    internal TimeSpan? CheckedAt => _findings.Begun;
+
+    /// <summary>Returns a history without the objects in <see cref="Damaged"/>.</summary>
+    internal GroupHistory WithoutDamaged(GroupHistory history) =>
+        Damaged
+            .Select(static each => each.Object)
+            .OfType<string>()
+            .Aggregate(history, static (rest, name) => rest.Without(name));
+
     /// <summary>Notes new writes, and runs a round if one is due. Call about once a second.</summary>
     internal async Task PollAsync(CancellationToken cancellation)
     {
@@ -136,7 +150,8 @@ internal sealed class GroupVerifier
             }
         }
 
-        if (_clock.Now < _nextRound)
+        bool needsNewKey = _findings.HasOtherKey && _group.IsLeader && _checks.RequireCurrentKey();
+        if (_clock.Now < _nextRound && !needsNewKey)
         {
             return;
         }
@@ -150,9 +165,6 @@ internal sealed class GroupVerifier
         catch (ArchiveException failure)
         {
             _findings = _findings with { Failure = failure.Message, HasRun = true };
-
-            // An object that can't be scrubbed must not prevent the switch to a newer chain.
-            _chain = [];
         }
 
         Findings found = _findings;
@@ -182,7 +194,7 @@ internal sealed class GroupVerifier
     // Returns whether objects remain to be read.
     private async Task<bool> RunRoundAsync(CancellationToken cancellation)
     {
-        Findings before = _findings;
+        (Findings before, TimeSpan begun) = (_findings, _clock.Now);
         Inspection seen = await InspectAsync(suspectsProblem: before.Problem is not null, cancellation);
         if (seen.Problem is not null && before.Problem is null)
         {
@@ -205,6 +217,7 @@ internal sealed class GroupVerifier
         Findings found = before with
         {
             At = now,
+            Begun = begun,
             ChangedAt = changedAt,
             HasRun = true,
             Failure = null,
@@ -219,7 +232,7 @@ internal sealed class GroupVerifier
             Start = (verified.Range is null ? chain : verified).FindStart(listing, objectsInAll),
             HasOtherKey = chain
                 .Data.Concat(listing.Tails.TakeLast(1).Select(static tail => tail.Name))
-                .Any(name => _checks.Find(name) is { HasOtherKey: true }),
+                .Any(name => _checks.Find(name) is { HasOtherKey: true } or { CurrentKeyError: not null }),
             UploadSeenAt = HasUploadAdvanced(listing, chain) && before.HasRun ? now : before.UploadSeenAt,
             Damaged = [.. _checks.Damaged.Select(static each => each.Error!).Where(IsCorruption)],
         };
@@ -255,7 +268,7 @@ internal sealed class GroupVerifier
         {
             await _archive.Store.ReadAsync(name, 0, 1, cancellation);
         }
-        catch (ArchiveException exception) when (exception.Error == ArchiveError.NotFound)
+        catch (ArchiveException exception) when (exception.IsOfObject)
         {
             // The next round reads the object again if it is still listed.
             _checks.Forget(name);
@@ -305,7 +318,7 @@ internal sealed class GroupVerifier
         _checks.Retain(listing);
         TimeSpan deadline = _clock.Now + ReadTime;
         IEnumerable<string> suspects = _checks
-            .Damaged.Where(_ => suspectsProblem)
+            .Damaged.Where(each => suspectsProblem || begun - each.ReadAt >= DamagedInterval)
             .Select(static each => each.Listed.Name);
         await _checks.ScrubAsync(_chain.Union(suspects, StringComparer.Ordinal), deadline, cancellation);
         if (isRoutine)
@@ -334,6 +347,7 @@ internal sealed class GroupVerifier
                     : kind is { } found
                         ? ChainProblem.OfMissing(found, chain, listing, _checks, _archive.Store.Location)
                     : ChainProblem.FindIn(chain, listing, _checks, _archive.Cluster)
+                        ?? await ChainProblem.FindStrayAsync(listing, _group, cancellation)
                         ?? ChainProblem.FindObstacle(
                             chain,
                             listing,
@@ -385,7 +399,7 @@ internal sealed class GroupVerifier
         [
             .. listing
                 .Permanent.Where(each => string.CompareOrdinal(each.Name, _scrubbedOld) > 0)
-                .Where(each => !chain.Contains(each.Name) && ObjectName.Parse(each.Name) is not null)
+                .Where(each => !chain.Contains(each.Name) && ObjectName.Parse(each.Name) is not (null or HeartbeatName))
                 .Take(OldObjectsPerListing),
         ];
         _scrubbedOld = next.Length == OldObjectsPerListing ? next[^1].Name : "";
@@ -413,6 +427,7 @@ internal sealed class GroupVerifier
         // When a round last succeeded, and when the problem appeared or disappeared.
         internal TimeSpan At { get; init; }
         internal TimeSpan ChangedAt { get; init; }
+        internal TimeSpan? Begun { get; init; }
         internal bool HasRun { get; init; }
         internal string? Failure { get; init; }
         internal ChainProblem? Problem { get; init; }

@@ -17,6 +17,9 @@ internal sealed class RestoreChain
     /// <summary>The base snapshots with missing parts.</summary>
     internal IReadOnlyList<BaseName> Unfinished { get; }
 
+    /// <summary>The listed heartbeats, oldest first.</summary>
+    internal IReadOnlyList<HeartbeatName> Heartbeats { get; private init; } = [];
+
     /// <summary>The newest unbroken range of restore points, or null if nothing can be restored.</summary>
     internal IndexRange? Range { get; }
 
@@ -38,7 +41,7 @@ internal sealed class RestoreChain
             .. Plan?.Base is { } start ? Retention.NamesOf(start) : [],
         ];
 
-    /// <summary>The names of all objects. A restore reads every skip marker of the epoch.</summary>
+    /// <summary>The names of all objects. These include every skip marker of the epoch.</summary>
     internal IEnumerable<string> Names => History.Skips.Select(static skip => skip.ToString()).Concat(Data);
 
     /// <summary>Builds the chain from the listed objects that satisfy a condition.</summary>
@@ -66,7 +69,10 @@ internal sealed class RestoreChain
         return new(
             new(group, epoch, (permanent?.Pieces ?? []).Concat(tails), permanent?.Bases ?? [], permanent?.Skips ?? []),
             found.Unfinished
-        );
+        )
+        {
+            Heartbeats = found.Heartbeats,
+        };
     }
 
     /// <summary>Returns the time of the oldest restore point in <see cref="Range"/>.</summary>
@@ -97,6 +103,9 @@ internal sealed class RestoreChain
             ?? (listing.Tails is [.., var newest] ? newest.Name : "");
 
         // A listing starts after the given name, and a name's prefix sorts before the name.
-        return new(BaseLast, log, tail[..Math.Max(0, tail.IndexOf('-', StringComparison.Ordinal))], objectsInAll);
+        return new(BaseLast, log, tail[..Math.Max(0, tail.IndexOf('-', StringComparison.Ordinal))], objectsInAll)
+        {
+            HeartbeatsAfter = Heartbeats is [.., var last] ? $"{last.Prefix}{NameText.Of(last.Time)}" : "",
+        };
     }
 }

@@ -6,31 +6,35 @@ namespace Graft.Archive;
 /// <summary>Uploads sealed segments. Several nodes may upload the same segment concurrently.</summary>
 internal static class SealedSegmentStore
 {
-    /// <summary>Uploads entries as a sealed segment, unless the segment already exists.</summary>
+    /// <summary>Uploads entries as a sealed segment, unless the segment already exists and is intact.</summary>
+    /// <returns>False if an entry remains in a corrupt segment that can't be replaced.</returns>
     /// <exception cref="ArchiveConflictException">The existing segment has different entries.</exception>
     /// <exception cref="ArchiveException">The upload failed.</exception>
-    internal static async Task SendAsync(ArchiveLocation archive, LogPart part, CancellationToken cancellation)
+    internal static async Task<bool> SendAsync(ArchiveLocation archive, LogPart part, CancellationToken cancellation)
     {
         (LogName name, ReadOnlyMemory<byte> content) = LogObjectWriter.Seal(archive.Cluster, archive.Keys, part);
-        archive.OwnSegments[name.ToString()] = true;
-        if (await archive.Store.PutAsync(name.ToString(), content, cancellation) != PutOutcome.Other)
+        if (await TryPutAsync(archive, name.ToString(), content, part.Run, cancellation))
         {
-            return;
+            return true;
         }
 
-        archive.OwnSegments.TryRemove(name.ToString(), out _);
-
-        // Every object has its own salt, so different bytes don't imply different entries. Compare the digests.
-        IReadOnlyList<LogRun> existing = await LogObject.ReadRunsAsync(
-            archive.Store,
-            name.ToString(),
-            archive.Keys,
-            cancellation
-        );
-        if (existing[0].Digest != part.Run.Digest)
+        await archive.DeleteAsync(name.ToString(), cancellation);
+        if (await TryPutAsync(archive, name.ToString(), content, part.Run, cancellation))
         {
-            throw new ArchiveConflictException(name.ToString());
+            return true;
         }
+
+        // The store forbids deletion. Two smaller segments have other names.
+        int half = part.Entries.Count / 2;
+        if (half == 0)
+        {
+            return false;
+        }
+
+        LogPart first = new(name.Group, name.Epoch, part.Before, [.. part.Entries.Take(half)]);
+        LogPart second = new(name.Group, name.Epoch, EntryMark.Of(first.Entries[^1]), [.. part.Entries.Skip(half)]);
+        bool hasFirst = await SendAsync(archive, first, cancellation);
+        return await SendAsync(archive, second, cancellation) && hasFirst;
     }
 
     /// <summary>
@@ -52,6 +56,41 @@ internal static class SealedSegmentStore
                 var name = new SkipName(archive.Cluster, group, epoch, skipped);
                 await SkipMark.WriteAsync(archive.Store, name, archive.Keys, cancellation);
             }
+        }
+    }
+
+    // Returns false if a corrupt or unreadable object has the name.
+    private static async Task<bool> TryPutAsync(
+        ArchiveLocation archive,
+        string name,
+        ReadOnlyMemory<byte> content,
+        LogRun run,
+        CancellationToken cancellation
+    )
+    {
+        archive.OwnSegments[name] = true;
+        if (await archive.Store.PutAsync(name, content, cancellation) != PutOutcome.Other)
+        {
+            return true;
+        }
+
+        archive.OwnSegments.TryRemove(name, out _);
+        try
+        {
+            // Every object has its own salt, so different bytes don't imply different entries. Compare the digests.
+            using LogObject existing = await LogObject.OpenAsync(archive.Store, name, archive.Keys, cancellation);
+            if (existing.Runs[0].Digest != run.Digest)
+            {
+                throw new ArchiveConflictException(name);
+            }
+
+            while (await existing.ReadAsync(cancellation) is not null) { }
+
+            return true;
+        }
+        catch (ArchiveException exception) when (exception.Error is ArchiveError.Damaged or ArchiveError.Unreadable)
+        {
+            return false;
         }
     }
 }

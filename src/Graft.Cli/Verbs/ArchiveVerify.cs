@@ -14,7 +14,7 @@ internal static class ArchiveVerify
         var input = new ArchiveInput();
         var maxAge = new Option<string?>("--max-age")
         {
-            Description = "Fail with exit code 8 if the latest restorable write is older than this, such as 1h",
+            Description = "Fail with exit code 8 unless the archive was up to date within this time, such as 1h",
             HelpName = "time",
         };
         var verb = new GraftVerb("verify", "Check that the latest restore point can be restored")
@@ -38,9 +38,11 @@ internal static class ArchiveVerify
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             long begun = run.Terminal.Time.GetTimestamp();
+            HeartbeatName? heartbeat = null;
             Trial trial = await ArchiveFailure.CatchAsync(archive, async () =>
             {
                 GroupSource source = await input.FindAsync(run, archive, cancellation);
+                heartbeat = ageMax is null ? null : await source.FindHeartbeatAsync(now, cancellation);
                 using var progress = new ReplayProgress(run);
                 await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
                 (StateReport? report, LogIndex end) = await TrialRestore.RunAsync(source, replay, cancellation);
@@ -57,7 +59,7 @@ internal static class ArchiveVerify
             });
             if (ageMax is { } limit)
             {
-                CheckAge(trial.Made, now, run.Terminal.Time.GetUtcNow(), limit);
+                CheckAge(trial.Made, heartbeat, now, run.Terminal.Time.GetUtcNow(), limit);
             }
 
             await run.Terminal.Out.WriteAsync(
@@ -76,10 +78,17 @@ internal static class ArchiveVerify
 
     // The age counts from the start of the command, because the restore itself may take long. A timestamp in the future
     // fails too, since it would otherwise pass for as long as it is ahead.
-    private static void CheckAge(RestoredDatabase restored, DateTimeOffset begun, DateTimeOffset ended, TimeSpan limit)
+    private static void CheckAge(
+        RestoredDatabase restored,
+        HeartbeatName? heartbeat,
+        DateTimeOffset begun,
+        DateTimeOffset ended,
+        TimeSpan limit
+    )
     {
+        bool isCurrent = heartbeat is not null && heartbeat.Index <= restored.Last && begun - heartbeat.Time <= limit;
         bool isOld = begun - restored.Time > limit;
-        if (isOld || restored.Time - ended > limit)
+        if (!isCurrent && (isOld || restored.Time - ended > limit))
         {
             throw new FailureException(
                 new Failure(
@@ -94,7 +103,8 @@ internal static class ArchiveVerify
                     [
                         $"the archive contains {restored.Place}",
                         isOld
-                            ? "archiving has stopped, or the cluster has had no writes within --max-age"
+                            ? "the archive has no heartbeat within --max-age either, so archiving has probably "
+                                + "stopped; nodes since 0.3.0 upload one every 5 minutes"
                             : "the clock of this machine or of a node is wrong, so the age is unknown",
                     ],
                     Hints = ["graft doctor"],

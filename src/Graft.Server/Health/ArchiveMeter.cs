@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Graft.Archive;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -12,47 +13,56 @@ internal sealed class ArchiveMeter : IDisposable
     private readonly Meter _meter;
 
     internal ArchiveMeter(NodeId node, NodeArchive archive)
+        : this(node, () => archive.Health, () => archive.Restorable, () => archive.ReadBack, () => archive.Repairs) { }
+
+    internal ArchiveMeter(
+        NodeId node,
+        Func<ArchiveHealth> health,
+        Func<RestorableState?> restorable,
+        Func<ArchiveReadBack> readBack,
+        Func<long> repairs
+    )
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
         _meter.CreateObservableGauge(
             "graft.archive.delay",
-            () => archive.Health.Behind.TotalSeconds,
+            () => health().Behind.TotalSeconds,
             "s",
             "Archive lag: the age of the oldest write that this node has yet to archive."
         );
         _meter.CreateObservableGauge(
             "graft.archive.failing",
-            () => archive.Health.Trouble.Length > 0 ? 1 : 0,
+            () => health().Trouble.Length > 0 ? 1 : 0,
             description: "1 if this node can't use the archive or finds that the newest writes can't be "
                 + "restored, else 0."
         );
         _meter.CreateObservableGauge(
             "graft.archive.verified",
-            () => archive.ReadBack >= ArchiveReadBack.Mixed ? 1 : 0,
+            () => readBack() >= ArchiveReadBack.Mixed ? 1 : 0,
             description: "1 if this node has read back a restore point that another node uploaded, or is the only "
                 + "node with data and has read back its own, else 0."
         );
         _meter.CreateObservableGauge(
             "graft.archive.restorable.lag",
-            () => Known(archive.Restorable?.Lag.TotalSeconds),
+            () => Known(restorable()?.Lag.TotalSeconds),
             "s",
             "The age of the oldest write that this node hasn't verified as restorable."
         );
         _meter.CreateObservableGauge(
             "graft.archive.restorable.since",
-            () => Known(archive.Restorable?.Since?.ToUnixTimeSeconds()),
+            () => Known(restorable()?.Since?.ToUnixTimeSeconds()),
             "s",
             "The start of the unbroken range of restore points, in Unix time."
         );
         _meter.CreateObservableGauge(
             "graft.archive.restorable.until",
-            () => Known(archive.Restorable?.Until?.ToUnixTimeSeconds()),
+            () => Known(restorable()?.Until?.ToUnixTimeSeconds()),
             "s",
             "The newest restore point that this node has verified, in Unix time."
         );
         _meter.CreateObservableCounter(
             "graft.archive.repairs",
-            () => archive.Repairs,
+            repairs,
             description: "Repairs that this node started because archived objects were lost or corrupt."
         );
     }

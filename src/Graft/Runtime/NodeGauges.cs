@@ -31,6 +31,9 @@ internal sealed class NodeGauges
         Gauge("graft.group.halted", "{group}", "1 if this node's state machine has halted, else 0.", static group =>
             group.View.Halted is null ? 0 : 1
         );
+        Gauge("graft.group.witness", "{group}", "1 if this node is a witness in the group, else 0.", static group =>
+            group.View.IsWitness ? 1 : 0
+        );
         Gauge("graft.group.term", "{term}", "Current Raft term of the group.", static group =>
             (long)group.View.Term.Value
         );

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Graft.Storage;
 
 namespace Graft;
 
@@ -45,6 +46,19 @@ internal sealed class SystemState
 
     /// <summary>The timestamp of the last command. No later command gets an earlier one.</summary>
     internal long WallTicks { get; private set; }
+
+    /// <summary>Reads only the log time of a snapshot.</summary>
+    /// <returns>Null if the snapshot contains no command.</returns>
+    internal static DateTimeOffset? ReadTime(SnapshotReader snapshot)
+    {
+        Span<byte> ticks = stackalloc byte[sizeof(long)];
+        return
+            snapshot.Read(ticks, offset: 4) == ticks.Length
+            && BinaryPrimitives.ReadInt64LittleEndian(ticks) is > 0 and long time
+            && time <= DateTime.MaxValue.Ticks - DateTime.UnixEpoch.Ticks
+            ? DateTimeOffset.UnixEpoch.AddTicks(time)
+            : null;
+    }
 
     /// <summary>Resumes the clocks from the values that an earlier process stored.</summary>
     internal void Begin(long wallTicks, long sessionClock)

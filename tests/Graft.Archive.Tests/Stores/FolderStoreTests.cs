@@ -80,6 +80,25 @@ public sealed class FolderStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Reinitializing_an_emptied_folder_on_one_node_lets_all_nodes_use_it()
+    {
+        var disk = new MemoryDisk();
+        using var leader = new FolderStore("shared", () => disk, new VirtualTime());
+        using var follower = new FolderStore("shared", () => disk, new VirtualTime());
+        await leader.PutAsync("a", new byte[] { 1 }, Sample.Token);
+        await follower.ListAsync("", "", Sample.Token);
+        disk = new MemoryDisk();
+        ArchiveException away = await Sample.FailAsync(ArchiveError.Away, () =>
+            follower.ListAsync("", "", Sample.Token)
+        );
+
+        await leader.ReinitializeAsync(Sample.Token);
+
+        Assert.Contains("graft archive snapshot", away.Message, StringComparison.Ordinal);
+        Assert.Empty((await follower.ListAsync("", "", Sample.Token)).Objects);
+    }
+
+    [Fact]
     public async Task A_folder_lists_names_in_the_same_order_as_a_bucket()
     {
         using var store = new FolderStore("memory", MemoryFolder(), new VirtualTime());

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Archive.Tests;
@@ -83,12 +84,22 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         Log.Add(StoredEntry.Born(new EntryId(new(Term), Last.Next), EntryKind.Command, payload));
     }
 
+    /// <summary>Appends a command that skips the last entry.</summary>
+    internal void SkipLast()
+    {
+        byte[] command = new SkipCommand(Last).Encode();
+        byte[] payload = new byte[EntryEnvelope.SizeOf(WriteForm.SkipEntry, hasSession: false, command.Length)];
+        long ticks = (Now - DateTimeOffset.UnixEpoch).Ticks;
+        (default(EntryEnvelope) with { Form = WriteForm.SkipEntry, WallTicks = ticks }).Write(command, payload);
+        Log.Add(StoredEntry.Born(new EntryId(new(Term), Last.Next), EntryKind.Command, payload));
+    }
+
     internal void Start(int node, LogIndex start = default, MemoryStore? other = null, ArchiveKeys? keys = null)
     {
         var store = new WeakStore(other ?? _store, _time, new SeededRandom(_random.NextUInt64()));
         var needed = new LogRetentionFloor();
         var group = new Group(this, node) { Start = start };
-        var place = new ArchiveLocation(store, Sample.Cluster, keys ?? ArchiveKeys.None);
+        var place = new ArchiveLocation(new DiagnosingStore(store), Sample.Cluster, keys ?? ArchiveKeys.None);
         var archiver = new ClusterArchiver(
             place,
             new NodeId((ulong)node + 1),
@@ -189,6 +200,12 @@ internal sealed class ArchivedCluster : IAsyncDisposable
             {
                 cluster._snapshot = last;
                 using SnapshotWriter writer = cluster._snapshots.Create(Id, new(last, Membership.Of(1), new(1)));
+
+                // The system state starts with a version and the log time.
+                byte[] head = new byte[12];
+                DateTimeOffset? time = cluster.Log.Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload));
+                BitConverter.TryWriteBytes(head.AsSpan(4), (time - DateTimeOffset.UnixEpoch)?.Ticks ?? 0);
+                writer.Write(head);
                 writer.Write(Sample.Bytes(1000, seed: 1));
                 writer.Complete();
             }

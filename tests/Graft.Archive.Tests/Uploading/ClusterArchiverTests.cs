@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Storage;
+using Graft.Testing;
 using Graft.Tests.Support;
 
 namespace Graft.Archive.Tests;
@@ -12,7 +13,7 @@ public sealed class ClusterArchiverTests : IDisposable
     public void Dispose() => _store.Dispose();
 
     [Fact]
-    public void A_write_is_in_the_archive_a_second_later_and_an_idle_cluster_sends_nothing() =>
+    public void A_write_is_in_the_archive_a_second_later_and_an_idle_cluster_sends_only_heartbeats() =>
         Play(async world =>
         {
             await using var cluster = new ArchivedCluster(_store, world.Time, seed: 1);
@@ -25,7 +26,8 @@ public sealed class ClusterArchiverTests : IDisposable
             await ExpectAllAsync(cluster);
             int objects = _store.Objects.Count;
             await world.DelayAsync(Seconds(600));
-            Assert.Equal(objects, _store.Objects.Count);
+            Assert.Single(_store.Objects.Keys, static name => ObjectName.Parse(name) is HeartbeatName);
+            Assert.Equal(objects + 1, _store.Objects.Count);
         });
 
     /// <summary>The documentation on continuous backup extrapolates these counts to a month.</summary>
@@ -265,11 +267,12 @@ public sealed class ClusterArchiverTests : IDisposable
                 copy.Write();
             }
 
-            for (int i = 0; i < 500; i++)
+            // Long enough for heartbeats, and in the full tier for a sealed segment and a cleanup.
+            for (int i = 0; i < TestTier.Size(2, 11); i++)
             {
                 cluster.Write();
                 copy.Write();
-                await world.DelayAsync(Seconds(10));
+                await world.DelayAsync(Seconds(470));
             }
 
             Assert.All(copy.Members, static member => Assert.Empty(member.Store.Changed));

@@ -5,7 +5,7 @@ using Graft.Tests.Support;
 namespace Graft.Archive.Tests;
 
 /// <summary>Tests, in virtual time, that nodes report only restorable points, and repair the archive.</summary>
-public sealed class VerificationTests : IDisposable
+public sealed partial class VerificationTests : IDisposable
 {
     private static readonly Dictionary<string, Action<MemoryStore, string>> ObjectDamages = new(StringComparer.Ordinal)
     {
@@ -24,6 +24,11 @@ public sealed class VerificationTests : IDisposable
         {
             store.HasVersions = false;
             store.Objects[name][^6] ^= 1;
+        },
+        ["answers with an error"] = static (store, name) =>
+        {
+            store.HasVersions = false;
+            store.Before = (call, each) => FailIf(call == "read" && each == name);
         },
         ["listed but unreadable"] = static (store, name) =>
         {
@@ -56,6 +61,8 @@ public sealed class VerificationTests : IDisposable
     };
 
     private readonly MemoryStore _store = new();
+
+    private DiagnosingStore Reader => field ??= new(_store);
 
     public static TheoryData<string, string, bool> Damages()
     {
@@ -395,7 +402,7 @@ public sealed class VerificationTests : IDisposable
 
     private async Task<GroupHistory?> ListAsync(ArchivedCluster cluster, ArchiveKeys keys)
     {
-        GroupListing found = await new GroupSource(_store, keys, Sample.Cluster, Sample.Group).ReadAsync(Sample.Token);
+        GroupListing found = await new GroupSource(Reader, keys, Sample.Cluster, Sample.Group).ReadAsync(Sample.Token);
         return found.FindLaterWrites(cluster.Now) is null
             ? found.Histories.FirstOrDefault(each => each.Epoch == cluster.Epoch)
             : null;
@@ -410,11 +417,11 @@ public sealed class VerificationTests : IDisposable
         {
             try
             {
-                using BaseDownload? download = plan.Base?.Open(_store, keys);
+                using BaseDownload? download = plan.Base?.Open(Reader, keys);
                 while (download is not null && await download.ReadAsync(new byte[4096], Sample.Token) > 0) { }
 
                 var entries = new List<StoredEntry>();
-                using var reader = new PlanReader(_store, keys, history, plan);
+                using var reader = new PlanReader(Reader, keys, history, plan);
                 while (await reader.ReadAsync(Sample.Token) is { Count: > 0 } page)
                 {
                     entries.AddRange(page);
@@ -427,7 +434,9 @@ public sealed class VerificationTests : IDisposable
             }
             catch (ArchiveException failure)
             {
-                history = failure is { Error: ArchiveError.Damaged, Object: { } name } ? history.Without(name) : null;
+                history = failure is { Error: ArchiveError.Damaged or ArchiveError.Unreadable, Object: { } name }
+                    ? history.Without(name)
+                    : null;
             }
         }
 

@@ -31,7 +31,7 @@ public sealed class ArchiveVerifyTests
     }
 
     [Fact]
-    public async Task Verify_fails_if_the_newest_write_is_older_than_the_maximum_age()
+    public async Task Verify_fails_if_the_newest_write_and_heartbeat_are_older_than_the_maximum_age()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
         await server.WriteAsync("CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT)");
@@ -48,6 +48,10 @@ public sealed class ArchiveVerifyTests
         );
         await new TestTerminal().ExpectAsync(2, "archive", "verify", server.Archive, "--max-age", "soon");
 
+        // The command accepts a heartbeat that is slightly ahead of its own clock.
+        await server.KeepHeartbeatAsync(TimeSpan.FromMinutes(5));
+        await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive, "--max-age", "1ms");
+
         Assert.Contains("the latest restorable write is", old.Talk, StringComparison.Ordinal);
     }
 
@@ -62,6 +66,9 @@ public sealed class ArchiveVerifyTests
         Assert.Single(Directory.GetDirectories(server.Archive, "base", SearchOption.AllDirectories));
         Directory.Move(server.Archive, server.PathOf("unmounted"));
         TestTerminal failed = await new TestTerminal().ExpectAsync(1, "archive", "snapshot", "-c", server.Peer);
+        Directory.CreateDirectory(server.Archive);
+        await new TestTerminal().ExpectAsync(0, "archive", "snapshot", "-c", server.Peer);
+        await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive);
 
         Assert.Contains("1 table, 1 row", verified.Out, StringComparison.Ordinal);
         Assert.Contains("the snapshot was not", failed.Talk, StringComparison.Ordinal);

@@ -129,6 +129,14 @@ internal sealed class ArchivedServer : IAsyncDisposable
         }
     }
 
+    /// <summary>Archives a heartbeat that is dated some time after the last sealed write.</summary>
+    internal async Task KeepHeartbeatAsync(TimeSpan later)
+    {
+        var name = new HeartbeatName(Cluster, GraftNode.DefaultGroup, Epoch.First, _time + later, Last);
+        using var writer = new ObjectWriter(name, ArchiveKeys.None);
+        await _store.PutAsync(name.ToString(), writer.Complete(), Token);
+    }
+
     /// <summary>Takes a snapshot of the sealed state, and archives it as a base backup.</summary>
     internal async Task KeepBaseAsync()
     {
