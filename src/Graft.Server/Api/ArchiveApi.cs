@@ -74,6 +74,8 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         }
         catch (ArchiveException exception)
         {
+            // Without this header, a client must assume that a proxy sent the 502 and the request may still succeed.
+            exchange.Http.Response.Headers[Failures.Outcome] = Failures.Rejected;
             throw new RequestRefusedException(
                 StatusCodes.Status502BadGateway,
                 $"the snapshot was not stored: {exception.Message}"

@@ -12,8 +12,8 @@ namespace Graft.Server;
 /// </remarks>
 internal static class Failures
 {
-    private const string Outcome = "X-Graft-Outcome";
-    private const string Rejected = "rejected";
+    internal const string Outcome = "X-Graft-Outcome";
+    internal const string Rejected = "rejected";
     private const string Unknown = "unknown";
 
     internal static bool IsKnown(Exception failure) =>
