@@ -39,7 +39,9 @@ public sealed class FirstStartTests
                 .Said.Split(Started)[0]
                 .Split('\n')
                 .Last(static line => line.Contains("the members of g2 are", StringComparison.Ordinal));
-            Assert.All(nodes, node => Assert.Contains($"{node}:voter", members, StringComparison.Ordinal));
+
+            // A member is listed by name once its name is known, and by address before that.
+            Assert.Equal(nodes.Length, members.Split(":voter").Length - 1);
         }
         finally
         {

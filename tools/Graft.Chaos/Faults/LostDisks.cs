@@ -184,7 +184,7 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
     // Match the whole phrase: for an unresponsive new node, graft status prints the command that removes that node
     // instead.
     [GeneratedRegex(
-        "; remove the old member: graft member remove (?<node>n[0-9]+)",
+        "; remove the old member: graft member remove (?<node>n[0-9]+|node-[0-9a-f]{6})",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 1000
     )]
