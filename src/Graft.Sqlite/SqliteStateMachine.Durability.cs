@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Buffers.Binary;
-using Graft.Consensus;
 using Graft.Storage;
 
 namespace Graft.Sqlite;

@@ -54,9 +54,9 @@ internal sealed class RangeDownload(string name, long offset, int count, TimePro
                 int read = await response.ResponseStream.ReadAsync(_bytes.AsMemory(_received.._wanted), linked.Token);
                 _received += read > 0 ? read : throw new EndOfStreamException($"The download of {name} ended early.");
             }
-            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            catch (OperationCanceledException timeout) when (!cancellation.IsCancellationRequested)
             {
-                throw new IOException($"The download of {name} stalled for {StallTimeout.TotalSeconds:0} s.");
+                throw new IOException($"The download of {name} stalled for {StallTimeout.TotalSeconds:0} s.", timeout);
             }
         }
     }

@@ -139,7 +139,9 @@ internal sealed class FolderStore : IArchiveStore
             ? file
             : file with
             {
+#pragma warning disable RS0030 // This is a real file's modification time, not a reading of the clock.
                 Version = NameText.Of((ulong)File.GetLastWriteTimeUtc(Path.Join(_path, file.Name)).Ticks),
+#pragma warning restore RS0030
             };
 
     private IDisk Open()

@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;

@@ -49,7 +49,11 @@ internal static class ArchiveFind
                     cancellation
                 )
             );
-            foreach (string line in result.Warnings.Concat(result.Unread.SelectMany(KeyHints).Distinct()))
+            foreach (
+                string line in result.Warnings.Concat(
+                    result.Unread.SelectMany(KeyHints).Distinct(StringComparer.Ordinal)
+                )
+            )
             {
                 run.Inform(line);
             }

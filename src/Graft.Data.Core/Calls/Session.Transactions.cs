@@ -1,4 +1,3 @@
-using Graft.Client;
 using Graft.Sqlite;
 
 namespace Graft.Data;

@@ -1,7 +1,4 @@
-using System.Buffers;
 using System.Globalization;
-using System.IO.Pipelines;
-using System.Text;
 using Graft.Consensus;
 using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;

@@ -1,6 +1,5 @@
 using Graft.Archive;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Server;

@@ -109,7 +109,9 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
 
         TimeSpan limit = options.Timeout < TimeoutMax ? options.Timeout : TimeoutMax;
+#pragma warning disable RS0030 // The caller supplies only delegates, so there is no injected clock to use.
         using var timeout = new CancellationTokenSource(limit, TimeProvider.System);
+#pragma warning restore RS0030
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {

@@ -1,5 +1,3 @@
-using Graft.Consensus;
-
 namespace Graft.Sqlite;
 
 /// <summary>

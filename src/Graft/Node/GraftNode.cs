@@ -66,7 +66,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         };
         CancellationToken stopping = _stopping.Token;
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
-        _reports = new MemberReports(runtime, network, options, _transport, seams.Vitals)
+        _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
         {
             OnNotification = seams.Told,
             OwnName = () => Name,

@@ -10,23 +10,20 @@ internal sealed class MemberReports
 {
     private readonly NodeRuntime _runtime;
     private readonly NodeNetwork _network;
-    private readonly NodeOptions _options;
     private readonly INetwork _transport;
 
     /// <param name="runtime">The node's groups.</param>
     /// <param name="network">The node's network layer.</param>
-    /// <param name="options">The node's options. Currently unused.</param>
     /// <param name="transport">Provides the node's certificate.</param>
     /// <param name="vitals">The application's health report for this node, or null to use the default.</param>
     internal MemberReports(
         NodeRuntime runtime,
         NodeNetwork network,
-        NodeOptions options,
         INetwork transport,
         Func<ValueTask<NodeVitals>>? vitals
     )
     {
-        (_runtime, _network, _options, _transport) = (runtime, network, options, transport);
+        (_runtime, _network, _transport) = (runtime, network, transport);
         Vitals = vitals ?? DescribeSelfAsync;
     }
 

@@ -179,7 +179,7 @@ public sealed class StoreVariantTests
                 return Page(false, "");
             }
 
-            using var body = new StreamReader(request.Content!.ReadAsStream());
+            using var body = new StreamReader(request.Content!.ReadAsStream(Sample.Token));
             exchanges.Add(body.ReadToEnd());
             return new(isTrusted ? HttpStatusCode.OK : HttpStatusCode.Forbidden)
             {

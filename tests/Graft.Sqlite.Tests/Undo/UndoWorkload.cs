@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Graft.Sqlite.Tests;
@@ -167,7 +168,10 @@ internal sealed class UndoWorkload
         sql.Append(OneIn(4) ? $"CREATE UNIQUE INDEX i{number} ON {quoted}{Pick(["(u+1)", "(u) WHERE tag%2"])};" : "");
         foreach (string operation in ((string[])["INSERT", "UPDATE OF v", "DELETE"]).Where(_ => OneIn(4)))
         {
-            sql.Append($"CREATE TRIGGER {operation[0]}{number}t AFTER {operation} ON {quoted} BEGIN ")
+            sql.Append(
+                    CultureInfo.InvariantCulture,
+                    $"CREATE TRIGGER {operation[0]}{number}t AFTER {operation} ON {quoted} BEGIN "
+                )
                 .Append(
                     operation == "DELETE"
                         ? ""
@@ -182,7 +186,10 @@ internal sealed class UndoWorkload
             sql.Replace(" ON CONFLICT REPLACE", "");
             string add = $"INSERT INTO f{number}(rowid,code) VALUES (new.id,new.code);";
             string remove = $"INSERT INTO f{number}(f{number},rowid,code) VALUES ('delete',old.id,old.code);";
-            sql.Append($"CREATE VIRTUAL TABLE f{number} USING fts5(code,content={quoted},content_rowid=id);")
+            sql.Append(
+                    CultureInfo.InvariantCulture,
+                    $"CREATE VIRTUAL TABLE f{number} USING fts5(code,content={quoted},content_rowid=id);"
+                )
                 .Append($"CREATE TRIGGER fi{number} AFTER INSERT ON {quoted} BEGIN {add} END;")
                 .Append($"CREATE TRIGGER fd{number} AFTER DELETE ON {quoted} BEGIN {remove} END;")
                 .Append($"CREATE TRIGGER fu{number} AFTER UPDATE OF code ON {quoted} BEGIN {remove}{add} END;");
