@@ -27,7 +27,7 @@ internal sealed class MemoryStore : IArchiveStore
 
     public Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation) =>
         CallAsync("put", name, () => Drops(name) || _objects.TryAdd(name, content.ToArray()) ? PutOutcome.Stored
-            : content.Span.SequenceEqual(_objects[name]) ? PutOutcome.Same
+            : content.Span.SequenceEqual(ReadExisting(name)) ? PutOutcome.Same
             : PutOutcome.Other);
 
     public Task<ReadOnlyMemory<byte>> ReadAsync(string name, long offset, int count, CancellationToken cancellation) =>
@@ -59,6 +59,14 @@ internal sealed class MemoryStore : IArchiveStore
         CallAsync("delete", name, () => _objects.Remove(name));
 
     public void Dispose() { }
+
+    // Like the real stores, a put reads the existing object to compare it.
+    private byte[] ReadExisting(string name)
+    {
+        byte[] existing = _objects[name];
+        Before("read", name);
+        return existing;
+    }
 
     private string? VersionOf(byte[] content) =>
         HasVersions ? NameText.Of(unchecked((uint)RuntimeHelpers.GetHashCode(content))) : null;

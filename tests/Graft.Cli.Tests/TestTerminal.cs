@@ -27,8 +27,10 @@ internal sealed partial class TestTerminal
             Out = new StringWriter(_out) { NewLine = "\n" },
             Error = new StringWriter(_error) { NewLine = "\n" },
             Variable = name => Variables.GetValueOrDefault(name),
-            Time = TimeProvider.System,
+            Time = Time,
         };
+
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     internal Task<int> RunAsync(params string[] typed) => GraftProgram.RunAsync(typed, Terminal);
 

@@ -4,8 +4,9 @@ namespace Graft.Archive;
 
 /// <summary>An archive's contents for one cluster, according to a listing.</summary>
 /// <remarks>
-/// A listing can be stale: objects may have been added and tails deleted in the meantime. An inventory never shows
-/// restore points that don't exist, but may report recently added ones as missing.
+/// A listing can be stale: objects may have been added and tails deleted in the meantime. An inventory may report
+/// recently added restore points as missing. It relies on names and the tails' tables, so it doesn't reveal corrupt
+/// entries or snapshots.
 /// </remarks>
 /// <param name="Histories">One history per group and epoch, sorted by group and then epoch.</param>
 /// <param name="Tails">The tails and the entry ranges they contain.</param>
@@ -21,8 +22,8 @@ internal sealed record Inventory(
 )
 {
     /// <summary>
-    /// The errors for unreadable tails: corrupt, encrypted with another key, or written by a newer version. Entries
-    /// found only in those tails count as missing.
+    /// The errors for tails that are corrupt, unreadable, encrypted with another key, or written by a newer version.
+    /// Entries found only in those tails count as missing.
     /// </summary>
     internal IReadOnlyList<ArchiveException> Damaged { get; init; } = [];
 
@@ -39,7 +40,7 @@ internal sealed record Inventory(
 
     /// <summary>
     /// The error for the newest tail, if that tail can't be read with the available keys. In that case the latest
-    /// writes appear to be missing but aren't. Older tails are ignored, because their key may be permanently lost.
+    /// writes may only appear to be missing. Older tails are ignored, because their key may be permanently lost.
     /// </summary>
     internal ArchiveException? Locked =>
         Damaged.FirstOrDefault(damaged =>

@@ -11,8 +11,8 @@ namespace Graft.Archive;
 /// <param name="Group">The group.</param>
 /// <param name="Epoch">The cluster's epoch.</param>
 /// <param name="Last">The last entry that the snapshot covers.</param>
-/// <param name="Time">The latest timestamp among the entries that the snapshot covers.</param>
-/// <param name="Upload">A random id, so that the parts of two uploads never mix.</param>
+/// <param name="Time">The latest timestamp among the snapshot's last entries, or else its log time.</param>
+/// <param name="Upload">A partly random id, so that the parts of two uploads never mix.</param>
 internal sealed record BaseName(
     ClusterId Cluster,
     GroupId Group,

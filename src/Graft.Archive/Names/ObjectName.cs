@@ -95,7 +95,7 @@ internal sealed record SkipName(ClusterId Cluster, GroupId Group, Epoch Epoch, L
 /// <param name="Group">The group.</param>
 /// <param name="Epoch">The cluster's epoch.</param>
 /// <param name="Time">A time by the leader's clock.</param>
-/// <param name="Index">The last entry uploaded. No later write was committed before that time.</param>
+/// <param name="Index">The entry that uploads have reached. No later write was committed before that time.</param>
 internal sealed record HeartbeatName(ClusterId Cluster, GroupId Group, Epoch Epoch, DateTimeOffset Time, LogIndex Index)
     : ObjectName(Cluster)
 {

@@ -100,7 +100,9 @@ internal sealed class CommandMatcher(TextPattern pattern)
         }
 
         string text = values.Count == 0 ? sql : $"{sql} [{string.Join(", ", values)}]";
-        return isInValue || pattern.IsIn(text) ? text : null;
+
+        // A pasted statement may end with the semicolon that the displayed text omits.
+        return isInValue || pattern.IsIn(text) || pattern.IsIn($"{sql};") ? text : null;
     }
 
     // Formats a value as a SQL literal. A long value is cut to its beginning, or to the match if there is one.

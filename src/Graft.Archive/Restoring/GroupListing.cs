@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Archive;
 
 /// <summary>One group's objects in an archive, including those that can't be used.</summary>
@@ -10,8 +12,66 @@ internal sealed record GroupListing(
     IReadOnlyList<BaseName> Unfinished
 )
 {
+    /// <summary>The remedy for an object that makes the archive appear to have lost writes.</summary>
+    internal const string StrayAdvice = "If this cluster didn't write that object, move the object out of the archive.";
+
     /// <summary>The group's heartbeats, listed no later than the other objects.</summary>
     internal IReadOnlyList<HeartbeatName> Heartbeats { get; init; } = [];
+
+    /// <summary>The newest restore point of the newest epoch, or null if there is none.</summary>
+    private LogIndex? LastRestorable => Histories is [{ Restorable: [.., var range] }, ..] ? range.Last : null;
+
+    /// <summary>Selects a group's objects from an inventory.</summary>
+    internal static GroupListing Of(Inventory found, GroupId group) =>
+        new(
+            [.. found.Histories.Where(each => each.Group == group).OrderByDescending(static each => each.Epoch.Value)],
+            found.Damaged,
+            [.. found.Unfinished.Where(each => each.Group == group)]
+        )
+        {
+            Heartbeats = [.. found.Heartbeats.Where(each => each.Group == group)],
+        };
+
+    /// <summary>Whether the newest point lacks an object whose upload may still be in progress.</summary>
+    internal bool MayAwaitUpload(DateTimeOffset now) =>
+        LastRestorable is { } last
+        && (last < Histories[0].Known?.Last || FindLaterWrites(now) is { Error: ArchiveError.NotFound });
+
+    /// <summary>
+    /// Omits the objects after the newest restore point, if that point includes everything that an earlier listing
+    /// refers to. Such objects were uploaded after the earlier listing.
+    /// </summary>
+    internal GroupListing WithoutUploadsAfter(GroupListing earlier)
+    {
+        IEnumerable<LogIndex?> claimed =
+        [
+            .. earlier.Histories.Select(static each => each.Known?.Last),
+            .. earlier.Histories.SelectMany(static each => each.Skips).Select(static each => each.Index.Next),
+            .. earlier.Unfinished.Select(static each => each.Last.Index),
+            .. earlier.Heartbeats.Select(static each => each.Index),
+        ];
+        if (LastRestorable is not { } last || last < claimed.Max())
+        {
+            return this;
+        }
+
+        GroupHistory newest = Histories[0];
+        var rest = new GroupHistory(
+            newest.Group,
+            newest.Epoch,
+            newest.Pieces.Where(each => each.Last <= last),
+            newest.Bases,
+            [.. newest.Skips.Where(each => each.Index <= last)]
+        );
+        return new(
+            [rest, .. Histories.Skip(1)],
+            UnreadableTails,
+            [.. Unfinished.Where(each => each.Last.Index <= last)]
+        )
+        {
+            Heartbeats = [.. Heartbeats.Where(each => each.Index <= last)],
+        };
+    }
 
     /// <summary>Looks for evidence of writes after the last entry in <see cref="Histories"/>.</summary>
     /// <param name="now">The current time. Later timestamps come from a wrong clock and prove nothing.</param>
@@ -26,7 +86,7 @@ internal sealed record GroupListing(
 
         if (newest?.Skips.FirstOrDefault(skip => !(skip.Index < newest.Known?.Last)) is { } marker)
         {
-            return new(ArchiveError.NotFound, $"{marker} announces a later entry, which is missing.");
+            return new(ArchiveError.NotFound, $"{marker} announces a later entry, which is missing. {StrayAdvice}");
         }
 
         if (
@@ -40,7 +100,8 @@ internal sealed record GroupListing(
         {
             return new(
                 ArchiveError.NotFound,
-                $"The leader had uploaded the log up to entry {heartbeat.Index.Value}, but that entry is missing."
+                $"{heartbeat} shows that the log was uploaded up to entry {heartbeat.Index.Value}, but that entry "
+                    + $"is missing. {StrayAdvice}"
             );
         }
 
@@ -54,8 +115,8 @@ internal sealed record GroupListing(
             ? null
             : new(
                 ArchiveError.NotFound,
-                $"The base snapshot at entry {partial.Last.Index.Value} is newer than the archived log, but some of "
-                    + "its parts are missing."
+                $"The base snapshot {partial}-* at entry {partial.Last.Index.Value} is newer than the archived log, "
+                    + $"but some of its parts are missing. {StrayAdvice}"
             );
     }
 

@@ -9,7 +9,20 @@ namespace Graft.Archive;
 /// <param name="Group">The group.</param>
 internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, ClusterId Cluster, GroupId Group)
 {
+    /// <summary>The pause before listing again while an upload may be in progress.</summary>
+    internal static readonly TimeSpan UploadPause = TimeSpan.FromSeconds(1.5);
+
     private const int ListingsMax = 3;
+    private const int UploadPausesMax = 4;
+
+    // A command lists several times, but waits only once for an object that is really lost.
+    private bool _hasGivenUp;
+
+    /// <summary>
+    /// If set, a listing waits a few seconds by this clock for objects that the newest point lacks. A live cluster
+    /// uploads segments and base snapshots in parallel, so they can arrive out of order.
+    /// </summary>
+    internal TimeProvider? UploadClock { get; init; }
 
     /// <summary>Lists the group's histories, newest epoch first.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the key is missing.</exception>
@@ -23,35 +36,20 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
         // An unencrypted tail's table is as trustworthy as an object name: both only guide the plan. Entries are read
         // with the unchanged keys.
         var reader = new InventoryReader(Store, Cluster, Keys.AcceptingPlain());
-        Inventory found = await reader.ReadAsync(cancellation);
-
-        // A heartbeat in a later listing may refer to a tail that appeared too late to be read.
-        HeartbeatName[] heartbeats = [.. found.Heartbeats.Where(each => each.Group == Group)];
-        TailName[] unread = [.. found.UnreadTails];
-        for (int listings = 1; listings < ListingsMax && (found.HasLostTails || unread.Length > 0); listings++)
+        GroupListing first = await ReadAsync(reader, cancellation);
+        GroupListing listing = first;
+        for (int pauses = 0; UploadClock is { } time && !_hasGivenUp && listing.MayAwaitUpload(time.GetUtcNow()); )
         {
-            // Tails that appear from now on were written after the restore began.
-            found = await reader.ReadAsync(cancellation);
-            unread = [.. unread.Intersect(found.UnreadTails)];
+            await Task.Delay(UploadPause, time, cancellation);
+            listing = (await ReadAsync(reader, cancellation)).WithoutUploadsAfter(first);
+            _hasGivenUp = ++pauses == UploadPausesMax && listing.MayAwaitUpload(time.GetUtcNow());
         }
 
-        return found.Locked is { Mismatch: KeyMismatch.NoKeys } locked
-            ? throw locked
-            : new GroupListing(
-                [
-                    .. found
-                        .Histories.Where(history => history.Group == Group)
-                        .OrderByDescending(static history => history.Epoch.Value),
-                ],
-                [.. found.Damaged, .. unread.Select(tail => ArchiveException.NotFound(Store.Location, $"{tail}"))],
-                [.. found.Unfinished.Where(each => each.Group == Group)]
-            )
-            {
-                Heartbeats = heartbeats,
-            };
+        return listing;
     }
 
-    /// <summary>Finds the newest heartbeat that is authentic and isn't dated in the future.</summary>
+    /// <summary>Finds the newest heartbeat that isn't dated in the future.</summary>
+    /// <returns>Null if there is none, or if that heartbeat is unreadable or isn't authentic.</returns>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
     internal async Task<HeartbeatName?> FindHeartbeatAsync(DateTimeOffset now, CancellationToken cancellation)
     {
@@ -86,5 +84,34 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
                 }
             }
         }
+    }
+
+    private async Task<GroupListing> ReadAsync(InventoryReader reader, CancellationToken cancellation)
+    {
+        Inventory found = await reader.ReadAsync(cancellation);
+
+        // A heartbeat in a later listing may refer to a tail that appeared too late to be read.
+        IReadOnlyList<HeartbeatName> heartbeats = found.Heartbeats;
+        TailName[] unread = [.. found.UnreadTails];
+        for (int listings = 1; listings < ListingsMax && (found.HasLostTails || unread.Length > 0); listings++)
+        {
+            // Tails that appear from now on were written after the restore began.
+            found = await reader.ReadAsync(cancellation);
+            unread = [.. unread.Intersect(found.UnreadTails)];
+        }
+
+        if (found.Locked is { Mismatch: KeyMismatch.NoKeys } locked)
+        {
+            throw locked;
+        }
+
+        return GroupListing.Of(found with { Heartbeats = heartbeats }, Group) with
+        {
+            UnreadableTails =
+            [
+                .. found.Damaged,
+                .. unread.Select(tail => ArchiveException.NotFound(Store.Location, $"{tail}")),
+            ],
+        };
     }
 }

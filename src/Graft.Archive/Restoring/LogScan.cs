@@ -26,6 +26,9 @@ internal sealed class LogScan(GroupSource source, DateTimeOffset since) : IDispo
     internal IReadOnlyList<IndexRange> Gaps =>
         [.. _wanted.SelectMany(wanted => wanted.Entries.Without(IndexRange.Join(_read)))];
 
+    /// <summary>After the first read: the group's histories, newest epoch first.</summary>
+    internal IReadOnlyList<GroupHistory> Histories => _first?.Histories ?? [];
+
     /// <inheritdoc cref="GroupListing.FindLaterWrites"/>
     internal ArchiveException? FindLaterWrites(DateTimeOffset now) => _first?.FindLaterWrites(now);
 
@@ -113,7 +116,11 @@ internal sealed class LogScan(GroupSource source, DateTimeOffset since) : IDispo
             start = LogIndex.Max(start, piece.Last.Next);
         }
 
-        return new(start, history.LastLogged);
+        // A base snapshot with a later time than the log's contains writes that the log lacks.
+        DateTimeOffset logged = history.Pieces.Max(static piece => piece.Time);
+        LogIndex end = history.Bases.LastOrDefault(each => each.Name.Time > logged && each.Name.Time >= since)?.Last
+            ?? default;
+        return new(start, LogIndex.Max(end, history.LastLogged));
     }
 
     private ObjectName? FindNext() =>

@@ -77,7 +77,14 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
         bool isEndLost
     )
     {
-        cause ??= _laterWrites ?? (listing.UnreadableTails is [.., var tail] ? tail : null);
+        // A tail can't contain entries that were written after the tail.
+        cause ??= _laterWrites
+            ?? listing.UnreadableTails.LastOrDefault(each =>
+                !(
+                    ObjectName.Parse(each.Object ?? "") is TailName tail
+                    && result.Missing?.After - tail.Time > ClockCheck.Tolerance
+                )
+            );
         var unavailable = new RestorePointUnavailableException(histories, result, cause) { IsEndLost = isEndLost };
         return cause is { Error: ArchiveError.WrongKey or ArchiveError.Newer } && unavailable.Earlier is null
             ? cause

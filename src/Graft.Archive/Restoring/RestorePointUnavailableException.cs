@@ -30,6 +30,15 @@ internal sealed class RestorePointUnavailableException(
                 .Where(range => result.Missing is not { } gap || range.Last < gap.Entries.First)
                 .Max(static range => (LogIndex?)range.Last);
 
+    /// <summary>The first log object after the entries that the archive lacks, if any.</summary>
+    internal ObjectName? Following =>
+        result.Missing is { Lacking: [var gap, ..] }
+            ? histories
+                .SelectMany(static each => each.Pieces)
+                .FirstOrDefault(each => each.First == gap.Last.Next)
+                ?.Object
+            : null;
+
     private static string Describe(RestoreObstacle obstacle) =>
         obstacle switch
         {

@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Archive;
 
 /// <summary>A search for the archived writes that contain a text.</summary>
@@ -25,10 +27,12 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
         var matcher = new CommandMatcher(pattern);
         var found = new Queue<MatchedWrite>();
         long count = 0;
+        DateTimeOffset? firstTime = null;
         using var scan = new LogScan(source, Since.Year > 1 ? Since - PartsLead : Since);
         while (await scan.ReadAsync(cancellation) is { } entry)
         {
             cancellation.ThrowIfCancellationRequested();
+            firstTime ??= EntryText.TimeOf(entry.Kind, entry.Payload);
             if (matcher.Match(entry) is { } write && write.Time >= Since)
             {
                 string text =
@@ -45,7 +49,32 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
 
         ArchiveException? later = scan.FindLaterWrites(time.GetUtcNow());
         IReadOnlyList<IndexRange> gaps = scan.Gaps;
-        return new([.. found], count, gaps, later, scan.Unread);
+        return new([.. found], count, gaps, later, scan.Unread)
+        {
+            LateStart = FindLateStart(scan.Histories, firstTime),
+        };
+    }
+
+    // Describes where the archived log starts, unless that is certainly before the searched period.
+    private string? FindLateStart(IReadOnlyList<GroupHistory> histories, DateTimeOffset? firstTime)
+    {
+        LogIndex? first = histories.SelectMany(static each => each.Pieces).Min(static each => (LogIndex?)each.First);
+        if (
+            first?.Value == 1
+            || firstTime < Since
+            || histories.Any(history =>
+                history.Pieces.Any(each => each.Time.Year > 1 && each.Time < Since)
+                || history.Bases.Any(each => each.Name.Time < Since)
+            )
+        )
+        {
+            return null;
+        }
+
+        return first is { } entry && firstTime is { } time
+            ? $"The archived log starts at entry {entry.Value}, and the search at {time.UtcDateTime:u}. "
+                + "Earlier writes were not searched."
+            : "The archive has no readable log of that period, so no writes were searched.";
     }
 }
 
@@ -70,11 +99,18 @@ internal sealed record WriteSearchResult(
     IReadOnlyList<ArchiveException> Unread
 )
 {
+    /// <summary>
+    /// A sentence that says where the archived log starts, if that may be later than the searched period. Every archive
+    /// starts somewhere, so this doesn't affect <see cref="IsComplete"/>.
+    /// </summary>
+    internal string? LateStart { get; init; }
+
     internal bool IsComplete => Gaps.Count == 0 && LaterWrites is null;
 
     /// <summary>Sentences that say what wasn't searched, and why.</summary>
     internal IEnumerable<string> Warnings =>
         [
+            .. LateStart is { } start ? [start] : Array.Empty<string>(),
             .. Unread
                 .Where(each => each != LaterWrites && (Gaps.Count > 0 || each.Error != ArchiveError.WrongKey))
                 .Select(static each => each.Message),

@@ -69,5 +69,10 @@ internal static class FolderWalk
         {
             return null;
         }
+        catch (DiskException exception) when (exception.Error == DiskError.Denied)
+        {
+            // One unreadable object must not fail the whole listing. Reading that object reports the error.
+            return 0;
+        }
     }
 }

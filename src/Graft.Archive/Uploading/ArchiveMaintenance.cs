@@ -222,7 +222,8 @@ internal sealed class ArchiveMaintenance(
         }
 
         // An interrupted upload is useless once a later one is complete. A base snapshot that has its last part was
-        // complete once, so the missing part may be recovered until the snapshot expires.
+        // complete once, so the missing part may be recovered until the snapshot expires. One that lost its last part
+        // looks like an interrupted upload, so that is kept too if it would make more of the log restorable.
         LogIndex kept = intact.Bases.LastOrDefault(each => each.Name.Time <= since && each.Last <= through)?.Last
             ?? default;
         LogIndex newest = intact.Bases is [.., var complete] ? complete.Last : default;
@@ -231,7 +232,10 @@ internal sealed class ArchiveMaintenance(
             List<StoredObject> parts = await archive.Store.ListAllAsync($"{broken}-", cancellation);
             if (
                 broken.Last.Index >= kept
-                && parts.Exists(static part => ObjectName.Parse(part.Name) is BasePartName { BytesOfAll: not null })
+                && (
+                    parts.Exists(static part => ObjectName.Parse(part.Name) is BasePartName { BytesOfAll: not null })
+                    || Array.Exists(histories, history => WouldExtend(history, broken))
+                )
             )
             {
                 continue;
@@ -257,6 +261,11 @@ internal sealed class ArchiveMaintenance(
             }
         }
     }
+
+    private static bool WouldExtend(GroupHistory history, BaseName snapshot) =>
+        history.Epoch == snapshot.Epoch
+        && history.Logged.Any(range => range.Contains(snapshot.Last.Index.Next))
+        && !history.Restorable.Any(range => range.Contains(snapshot.Last.Index.Next));
 
     // Returns whether each of a tail's entries is in a sealed segment or has expired. A tail with entries of other
     // groups is left for their leaders to check.

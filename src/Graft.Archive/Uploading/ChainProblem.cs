@@ -169,8 +169,7 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
         string cause =
             unreadable is [.., { HasOtherKey: true } locked] ? OfKey(locked)
             : unreadable is [.., var damaged] ? $"{damaged.Error!.Message} The leader repairs this automatically."
-            : chain.IsBroken
-                ? "A base snapshot or a part of the log is missing. The leader uploads a new snapshot automatically."
+            : chain.IsBroken ? "A base snapshot or a part of the log is missing. The leader repairs this automatically."
             : "This node doesn't find the leader's uploads there. Check that all nodes use the same shared directory "
                 + "or bucket, and that nothing deletes or discards objects.";
         return new(kind, $"{state} {cause}");

@@ -4,8 +4,9 @@ namespace Graft.Archive;
 
 /// <summary>This node's verification, repair and maintenance of one group's archive in one epoch.</summary>
 /// <remarks>
-/// Only the leader repairs, because the leader's storage and key define the archive. A follower that filled its own
-/// separate directory would hide the misconfiguration.
+/// Only the leader responds to a failed verification, because the leader's storage and key define the archive. A
+/// follower that filled its own separate directory would hide the misconfiguration. Followers only fill gaps between
+/// existing segments and upload scheduled base snapshots, in <see cref="ArchiveMaintenance"/>.
 /// </remarks>
 internal sealed class GroupUpkeep
 {

@@ -69,12 +69,36 @@ internal static class SealedSegmentStore
     )
     {
         archive.OwnSegments[name] = true;
-        if (await archive.Store.PutAsync(name, content, cancellation) != PutOutcome.Other)
+        try
         {
-            return true;
+            if (await archive.Store.PutAsync(name, content, cancellation) != PutOutcome.Other)
+            {
+                return true;
+            }
+        }
+        catch (ArchiveException exception) when (exception.Error is not (ArchiveError.Slow or ArchiveError.Full))
+        {
+            // A store reads an existing object to compare the contents, so an unreadable object fails every put.
+            if (!(await archive.Store.ListAllAsync(name, cancellation)).Exists(each => each.Name == name))
+            {
+                throw;
+            }
+
+            // The put may instead have stored the object, and lost the response.
+            return await IsIntactAsync(archive, name, run, cancellation);
         }
 
         archive.OwnSegments.TryRemove(name, out _);
+        return await IsIntactAsync(archive, name, run, cancellation);
+    }
+
+    private static async Task<bool> IsIntactAsync(
+        ArchiveLocation archive,
+        string name,
+        LogRun run,
+        CancellationToken cancellation
+    )
+    {
         try
         {
             // Every object has its own salt, so different bytes don't imply different entries. Compare the digests.

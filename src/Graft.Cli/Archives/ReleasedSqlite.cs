@@ -12,7 +12,7 @@ internal static class ReleasedSqlite
     /// <summary>Finds the first release that shipped the SQLite version of an engine.</summary>
     /// <param name="engine">The engine's description as the log stores it: <c>SQLite VERSION, …</c>.</param>
     /// <returns>
-    /// Null if no release shipped that version, which means that the library came from another application.
+    /// Null if the library came from a later release or from another application.
     /// </returns>
     internal static string? FindRelease(string engine) =>
         Array.Find(All, each => engine.StartsWith($"SQLite {each.Sqlite},", StringComparison.Ordinal)).Release;

@@ -75,10 +75,9 @@ internal sealed record RestorePointRange(IndexRange Entries, bool IsThere, DateT
                 }
             }
         }
-        catch (ArchiveException exception)
-            when (exception.Error is ArchiveError.NotFound or ArchiveError.Damaged or ArchiveError.WrongKey)
+        catch (ArchiveException exception) when (exception.IsOfObject)
         {
-            // Fall back to the listed time, which is the timestamp of the segment's last entry.
+            // Fall back to the listed time, which is the segment's latest timestamp.
         }
 
         return Known(first.Time);

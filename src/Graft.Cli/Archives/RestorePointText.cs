@@ -58,14 +58,15 @@ internal static class RestorePointText
         IndexRange[] restorable = [.. missing.Histories.SelectMany(static history => history.Restorable)];
         if (restorable.Length == 0)
         {
-            return new Failure(FailureCode.Refused, "nothing can be restored from the archive yet")
+            return new Failure(FailureCode.Refused, "nothing can be restored from the archive")
             {
                 Facts =
                 [
-                    "the archive has no base snapshot of the database. The nodes normally upload one within minutes",
                     .. Cause(missing),
+                    "the archive has no usable base snapshot of the database. If the cluster is running, its leader "
+                        + "normally uploads one within minutes",
                 ],
-                Hints = ["graft doctor"],
+                Hints = [.. ArchiveFailure.HintsFor(missing.InnerException), "graft doctor"],
             };
         }
 
@@ -136,6 +137,9 @@ internal static class RestorePointText
                 .. Cause(missing),
                 .. missing.Answer.Missing is { Lacking: [var first, ..] } gap
                     ? [$"the archive is missing {Describe(first)}{Between(gap)}"]
+                    : Array.Empty<string>(),
+                .. missing is { InnerException: null, Following: { } next }
+                    ? [$"the log continues in {next}. {GroupListing.StrayAdvice.TrimEnd('.')}"]
                     : Array.Empty<string>(),
                 .. Nearest("earlier", missing.Earlier),
             ],

@@ -7,7 +7,7 @@ namespace Graft.Cli;
 /// <param name="Database">The restored file.</param>
 /// <param name="Source">The cluster and group that the database was archived from.</param>
 /// <param name="Last">The last log entry included.</param>
-/// <param name="Time">The log time at that entry.</param>
+/// <param name="Time">The timestamp of the last write included.</param>
 /// <param name="IsEnd">Whether the archive ended before the requested restore point.</param>
 internal sealed record RestoredDatabase(
     LocalDatabase Database,
@@ -40,6 +40,7 @@ internal sealed record RestoredDatabase(
         return await ArchiveFailure.CatchAsync(archive, async () =>
         {
             GroupSource source = await input.FindAsync(run, archive, cancellation);
+            source = source with { UploadClock = restorePoint.Last is null ? run.Terminal.Time : null };
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
             Exception? fallback = null;

@@ -28,7 +28,7 @@ internal static class ArchiveVerb
                 "Nodes started with --archive copy all writes to the archive. This command lists",
                 "the restorable time ranges (in UTC). It reads the archive directly, so no node",
                 "needs to be running. The exit code is 8 if the archive has no restore point, has",
-                "a gap, or contains a corrupt object.",
+                "a gap, lacks its newest writes, or has a corrupt object that may be needed.",
             ],
         };
         input.AddTo(verb, isOfOne: false);
@@ -39,7 +39,9 @@ internal static class ArchiveVerb
         return verbs.With(verb, async (run, cancellation) =>
         {
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
-            List<Part> parts = await ArchiveFailure.CatchAsync(archive, () => ReadAsync(archive, cancellation));
+            List<Part> parts = await ArchiveFailure.CatchAsync(archive, () =>
+                ReadAsync(archive, run.Terminal.Time, cancellation)
+            );
             await run.Terminal.Out.WriteAsync(run.IsJson ? Json(archive, parts) : Describe(run, archive, parts));
             return parts.Exists(static part => part.HasGap) ? (int)FailureCode.Findings : 0;
         });
@@ -52,7 +54,11 @@ internal static class ArchiveVerb
                 "The archive directory or s3://BUCKET/PREFIX?region=REGION, as passed to graft start --archive",
         };
 
-    private static async Task<List<Part>> ReadAsync(OpenArchive archive, CancellationToken cancellation)
+    private static async Task<List<Part>> ReadAsync(
+        OpenArchive archive,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
     {
         var parts = new List<Part>();
         foreach (ClusterId cluster in await archive.ListAsync(cancellation))
@@ -60,9 +66,20 @@ internal static class ArchiveVerb
             // As in a restore, an unencrypted tail's table counts as part of the listing.
             var reader = new InventoryReader(archive.Store, cluster, archive.Keys.AcceptingPlain());
             Inventory found = await reader.ReadAsync(cancellation);
-            if (found.Locked is { } locked)
+            ArchiveException? later = GroupListing.Of(found, GraftNode.DefaultGroup).FindLaterWrites(time.GetUtcNow());
+            if (found.Locked is { } locked && (later is not null || locked.Mismatch == KeyMismatch.NoKeys))
             {
                 throw locked;
+            }
+
+            if (later is not null)
+            {
+                // Rule out an upload in progress, as a restore does.
+                var source = new GroupSource(archive.Store, archive.Keys, cluster, GraftNode.DefaultGroup)
+                {
+                    UploadClock = time,
+                };
+                later = (await source.ReadAsync(cancellation)).FindLaterWrites(time.GetUtcNow());
             }
 
             var groups = new List<(GroupHistory, IReadOnlyList<RestorePointRange>)>();
@@ -71,7 +88,7 @@ internal static class ArchiveVerb
                 groups.Add((history, await RestorePointRange.ReadAsync(archive, history, cancellation)));
             }
 
-            parts.Add(new Part(cluster, found, groups));
+            parts.Add(new Part(cluster, found, groups, later));
         }
 
         return parts;
@@ -93,9 +110,9 @@ internal static class ArchiveVerb
         long bytes = parts.Sum(static part => part.Found.Bytes);
         var text = new StringBuilder($"{archive.Store.Location}: {Words.Bytes(bytes)}\n");
         text.Append(table);
-        foreach (ArchiveException damaged in parts.SelectMany(static part => part.Found.Damaged))
+        foreach (string note in parts.SelectMany(static part => part.Notes()))
         {
-            text.Append(damaged.Message).Append('\n');
+            text.Append(note).Append('\n');
         }
 
         return text.ToString();
@@ -114,16 +131,39 @@ internal static class ArchiveVerb
     private sealed record Part(
         ClusterId Cluster,
         Inventory Found,
-        List<(GroupHistory History, IReadOnlyList<RestorePointRange> Moments)> Groups
+        List<(GroupHistory History, IReadOnlyList<RestorePointRange> Moments)> Groups,
+        ArchiveException? LaterWrites
     )
     {
         // A missing range before the first restore point is not a gap, because every archive starts somewhere.
         internal bool HasGap =>
-            Found.Damaged.Count > 0
+            LaterWrites is not null
+            || Found.Damaged.Any(MayPrecedeFirstPoint)
             || !Groups.Exists(static group => group.Moments.Any(static moments => moments.IsThere))
             || Groups.Exists(static group =>
                 group.Moments.SkipWhile(static moments => !moments.IsThere).Any(static moments => !moments.IsThere)
             );
+
+        internal IEnumerable<string> Notes()
+        {
+            foreach (ArchiveException damaged in Found.Damaged.Where(each => each.Object != LaterWrites?.Object))
+            {
+                yield return damaged.Message;
+            }
+
+            if (LaterWrites is { } later)
+            {
+                yield return $"The newest writes can't be restored. {later.Message}";
+            }
+
+            if (LaterWrites is not null || Found.Damaged.Count > 0)
+            {
+                yield return HasGap
+                    ? "Recover the missing or unreadable objects if you can. If the cluster is running, 'graft "
+                        + "archive snapshot' makes its newest writes restorable."
+                    : "No listed restore point needs these objects, which expire with the retention period.";
+            }
+        }
 
         internal IEnumerable<IReadOnlyList<string>> Rows() =>
             from history in Groups
@@ -164,8 +204,18 @@ internal static class ArchiveVerb
             }
 
             json.WriteEndArray();
+            json.WriteString("laterWrites", LaterWrites?.Message);
             json.WriteEndObject();
         }
+
+        // The loss of a later tail's entries shows as a gap or as LaterWrites.
+        private bool MayPrecedeFirstPoint(ArchiveException damaged) =>
+            ObjectName.Parse(damaged.Object ?? "") is not TailName tail
+            || !Groups
+                .SelectMany(static group => group.Moments)
+                .Any(range =>
+                    range.IsThere && (range.Entries.First.Value == 1 || tail.Time - range.Since > ClockCheck.Tolerance)
+                );
 
         private static void WriteMoments(Utf8JsonWriter json, string name, IEnumerable<RestorePointRange> all)
         {

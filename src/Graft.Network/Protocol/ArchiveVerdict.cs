@@ -73,9 +73,9 @@ internal sealed record ArchiveVerdict(ArchiveState State, string Location)
                 )
             : (
                 ArchiveState.Unverified,
-                "No node has read back the uploads of another node yet. This takes a few seconds after startup, or "
-                    + "longer for a large database. If this persists, check that a second node with data is up and "
-                    + "uses the same storage."
+                "The uploads haven't been read back yet. This takes a few seconds after startup, or longer for a "
+                    + "large database. If this persists in a cluster with several nodes, check that a second node "
+                    + "with data is up and uses the same storage."
             );
         return verdict with { State = state, Why = why };
     }

@@ -190,8 +190,8 @@ internal sealed class NodeArchive : IAsyncDisposable
                 {
                     _log(
                         trouble.Length > 0
-                            ? $"Writes aren't being archived to {Location}. {trouble}"
-                            : $"Archiving to {Location} has resumed."
+                            ? $"The archive in {Location} is failing. {trouble}"
+                            : $"The archive in {Location} is no longer failing."
                     );
                     lastLogged = trouble;
                 }

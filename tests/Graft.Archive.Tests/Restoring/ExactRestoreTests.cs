@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Testing;
 
 namespace Graft.Archive.Tests;
@@ -71,6 +72,60 @@ public sealed class ExactRestoreTests : IDisposable
         _archive.Tail(3, 3);
 
         Assert.Equal([1, 2, 3], await _archive.RestoreAsync(RestorePoint.Newest));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_listing_waits_once_for_a_segment_that_may_arrive_out_of_order(bool arrives)
+    {
+        _archive.Insert(1, 2, 3, 4, 5);
+        _archive.Seal(1, 1);
+        _archive.Seal(3, 3);
+        int listings = 0;
+        _archive.Store.Before = (_, prefix) =>
+        {
+            if (prefix == ObjectName.OfTails(Sample.Cluster) && ++listings == 3 && arrives)
+            {
+                // The backlog continues, with a new gap.
+                _archive.Seal(2, 2);
+                _archive.Seal(5, 5);
+            }
+        };
+        GroupSource source = _archive.Source with { UploadClock = new HastyTime(GroupSource.UploadPause) };
+
+        GroupHistory history = Assert.Single(await source.ListAsync(Sample.Token));
+
+        Assert.Equal(3UL, history.Known!.Value.Last.Value);
+        Assert.Equal(arrives, history.Missing.Count == 0);
+        if (!arrives)
+        {
+            await source.ListAsync(Sample.Token);
+            Assert.Equal(6, listings);
+        }
+    }
+
+    [Fact]
+    public async Task A_failed_restore_names_the_stray_object_and_no_older_damage()
+    {
+        _archive.Insert(1, 2, 3, 4);
+        _archive.Store.Objects[_archive.Tail(1, 1)][20] ^= 1;
+        _archive.Seal(1, 2);
+        string segment = _archive.Seal(4, 4);
+        RestorePointUnavailableException gap = await Assert.ThrowsAsync<RestorePointUnavailableException>(() =>
+            _archive.RestoreAsync(RestorePoint.Newest)
+        );
+
+        _archive.Store.Objects.Remove(segment);
+        var name = new BaseName(Sample.Cluster, Sample.Group, Sample.Epoch, EntryId.Of(1, 999), Sample.Noon, 1);
+        _archive.Store.Objects[$"{new BasePartName(name, 0, BytesOfAll: null)}"] = [];
+        RestorePointUnavailableException partial = await Assert.ThrowsAsync<RestorePointUnavailableException>(() =>
+            _archive.RestoreAsync(RestorePoint.Newest)
+        );
+
+        Assert.Equal(segment, $"{gap.Following}");
+        Assert.Null(gap.InnerException);
+        Assert.Contains($"{name}", partial.Message, StringComparison.Ordinal);
     }
 
     [Fact]

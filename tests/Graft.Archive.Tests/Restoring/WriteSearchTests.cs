@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Consensus;
 using Graft.Sqlite;
 
 namespace Graft.Archive.Tests;
@@ -75,6 +76,48 @@ public sealed class WriteSearchTests : IDisposable
         Assert.Equal([3UL, 5UL], result.Writes.Select(static write => write.Index));
         Assert.Equal([new(new(2), new(2)), new(new(4), new(4))], result.Gaps);
         Assert.NotNull(result.LaterWrites);
+    }
+
+    [Fact]
+    public async Task A_statement_is_found_with_its_final_semicolon()
+    {
+        _archive.Append(SqlWire.Encode(new SqlRequest([new SqlStatement("DELETE FROM t;")])), 1);
+        _archive.Seal(1, 1);
+
+        Assert.Single((await SearchAsync("DELETE FROM t;")).Writes);
+    }
+
+    [Theory]
+    [InlineData(1, 0, false)]
+    [InlineData(3, 15, true)]
+    [InlineData(3, 35, false)]
+    [InlineData(3, 600, false)]
+    public async Task A_log_that_starts_after_the_searched_period_is_reported(int first, int since, bool isReported)
+    {
+        _archive.Insert(10, 20, 30, 40);
+        _archive.Seal(first, 4);
+
+        WriteSearchResult result = await SearchAsync("n2", Sample.Noon.AddMinutes(since));
+
+        Assert.True(result.IsComplete);
+        Assert.Equal(
+            isReported,
+            result.Warnings.Any(static each => each.Contains("starts at entry 3", StringComparison.Ordinal))
+        );
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public async Task Writes_that_only_a_later_snapshot_has_are_reported(int snapshotMinute, bool isComplete)
+    {
+        _archive.Insert(1, 2);
+        _archive.Seal(1, 2);
+        DateTimeOffset time = Sample.Noon.AddMinutes(snapshotMinute);
+        var name = new BaseName(Sample.Cluster, Sample.Group, Sample.Epoch, EntryId.Of(1, 3), time, 1);
+        _archive.Store.Objects[$"{new BasePartName(name, 0, BytesOfAll: 1)}"] = [];
+
+        Assert.Equal(isComplete, (await SearchAsync("n3")).IsComplete);
     }
 
     private static byte[] Command(params SqlValue[] values) =>

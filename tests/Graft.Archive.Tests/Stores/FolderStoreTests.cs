@@ -42,6 +42,21 @@ public sealed class FolderStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_without_read_permission_fails_only_its_own_reads()
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        using var store = new DiagnosingStore(new FolderStore("disk", () => disk, new VirtualTime()));
+        await store.PutAsync("a", new byte[] { 1 }, Sample.Token);
+        await store.PutAsync("b", new byte[] { 1 }, Sample.Token);
+        disk.Deny("a");
+
+        ObjectPage page = await store.ListAsync("", "", Sample.Token);
+
+        Assert.Equal(["a", "b"], page.Objects.Select(static each => each.Name));
+        await Sample.FailAsync(ArchiveError.Unreadable, () => store.ReadAsync("a", 0, 1, Sample.Token));
+    }
+
+    [Fact]
     public async Task A_folder_that_is_not_there_is_not_created()
     {
         string missing = Path.Join(_folder, "mounted");

@@ -71,6 +71,41 @@ public sealed partial class VerificationTests
         });
 
     [Fact]
+    public async Task A_segment_that_cannot_be_read_is_replaced()
+    {
+        var location = new ArchiveLocation(new DiagnosingStore(_store), Sample.Cluster, ArchiveKeys.None);
+        LogPart part = Sample.Part(Sample.Command(2, seconds: 2));
+        await SealedSegmentStore.SendAsync(location, Sample.Part(Sample.Command(1, seconds: 1)), Sample.Token);
+        await SealedSegmentStore.SendAsync(location, part, Sample.Token);
+        await location.ListAsync(Sample.Group, Sample.Token);
+        string name = Pick("segment");
+        byte[] unreadable = _store.Objects[name];
+        _store.Before = (call, each) => FailIf(call == "read" && each == name && _store.Objects[name] == unreadable);
+
+        Assert.True(await SealedSegmentStore.SendAsync(location, part, Sample.Token));
+
+        Assert.NotSame(unreadable, _store.Objects[name]);
+    }
+
+    [Fact]
+    public void Cleanup_keeps_a_snapshot_without_its_last_part_if_restore_points_depend_on_it() =>
+        Play(async world =>
+        {
+            await using ArchivedCluster cluster = await StartWithFullChainAsync(world);
+            string lost = Pick("base");
+            string survivor = $"{(BasePartName)ObjectName.Parse(lost)! with { BytesOfAll = null }}";
+            await cluster[0].Archiver.SendBaseAsync(cluster[0].Group, Sample.Token);
+            _store.Objects[survivor] = _store.Objects[lost];
+            _store.Objects.Remove(lost);
+
+            cluster.Lead(1);
+            await world.DelayAsync(Seconds(300));
+
+            await ExpectVerifiedAsync(cluster);
+            Assert.Contains(survivor, _store.Objects.Keys);
+        });
+
+    [Fact]
     public void During_a_key_rotation_followers_verify_and_afterwards_the_new_key_restores_an_idle_cluster() =>
         Play(async world =>
         {

@@ -131,14 +131,55 @@ public sealed class ArchiveTests
         await server.SealAsync();
         string[] restore = ["restore", server.Archive, "--to", server.PathOf("older.db")];
 
-        TestTerminal refused = await new TestTerminal().ExpectAsync(8, restore);
-        TestTerminal older = await new TestTerminal().ExpectAsync(0, [.. restore, "--allow-older"]);
-        TestTerminal found = await new TestTerminal().ExpectAsync(8, "archive", "find", server.Archive, "bob");
+        TestTerminal refused = await UploadWaitClock.NewTerminal().ExpectAsync(8, restore);
+        TestTerminal older = await UploadWaitClock.NewTerminal().ExpectAsync(0, [.. restore, "--allow-older"]);
+        TestTerminal found = await UploadWaitClock
+            .NewTerminal()
+            .ExpectAsync(8, "archive", "find", server.Archive, "bob");
 
+        Assert.Contains("the log continues in", refused.Talk, StringComparison.Ordinal);
         Assert.Contains("--allow-older", refused.Talk, StringComparison.Ordinal);
         Assert.Contains("restored an older point", older.Talk, StringComparison.Ordinal);
         Assert.Equal("ada", Buyers(restore[^1]));
         Assert.Contains("were not searched", found.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_lost_newest_segment_is_reported_unless_it_arrives_in_time()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Orders);
+        await server.SealAsync();
+        await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('ada')");
+        await server.SealAsync();
+        await server.KeepHeartbeatAsync(TimeSpan.Zero);
+        string log = Assert.Single(Directory.GetDirectories(server.Archive, "log", SearchOption.AllDirectories));
+        string segment = Directory.GetFiles(log).Max(StringComparer.Ordinal)!;
+        File.Move(segment, server.PathOf("late"));
+        string file = server.PathOf("newest.db");
+
+        TestTerminal listed = await UploadWaitClock.NewTerminal().ExpectAsync(8, "archive", server.Archive);
+        await UploadWaitClock
+            .NewTerminal(() => File.Move(server.PathOf("late"), segment))
+            .ExpectAsync(0, "restore", server.Archive, "--to", file);
+
+        Assert.Contains("The newest writes can't be restored", listed.Out, StringComparison.Ordinal);
+        Assert.Equal("ada", Buyers(file));
+    }
+
+    [Theory]
+    [InlineData(-1, 0, "No listed restore point needs")]
+    [InlineData(1, 8, "graft archive snapshot")]
+    public async Task A_corrupt_tail_is_a_finding_only_if_it_may_be_needed(int hours, int code, string advice)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Orders);
+        await server.SealAsync();
+        await server.KeepCorruptTailAsync(TimeSpan.FromHours(hours));
+
+        TestTerminal listed = await new TestTerminal().ExpectAsync(code, "archive", server.Archive);
+
+        Assert.Contains(advice, listed.Out, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -159,7 +200,7 @@ public sealed class ArchiveTests
             server.PathOf("none.db")
         );
 
-        Assert.Contains("nothing can be restored from the archive yet", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("nothing can be restored from the archive", refused.Talk, StringComparison.Ordinal);
     }
 
     [Fact]

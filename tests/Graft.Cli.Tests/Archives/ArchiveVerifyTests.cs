@@ -85,7 +85,7 @@ public sealed class ArchiveVerifyTests
         await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('bob')");
         await server.SealAsync();
 
-        TestTerminal failed = await new TestTerminal().ExpectAsync(8, "archive", "verify", server.Archive);
+        TestTerminal failed = await UploadWaitClock.NewTerminal().ExpectAsync(8, "archive", "verify", server.Archive);
 
         Assert.Contains("the newest writes can't be restored", failed.Talk, StringComparison.Ordinal);
     }

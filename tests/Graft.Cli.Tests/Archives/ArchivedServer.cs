@@ -137,6 +137,10 @@ internal sealed class ArchivedServer : IAsyncDisposable
         await _store.PutAsync(name.ToString(), writer.Complete(), Token);
     }
 
+    /// <summary>Archives a corrupt tail that is dated some time after the last sealed write.</summary>
+    internal Task KeepCorruptTailAsync(TimeSpan later) =>
+        _store.PutAsync($"{new TailName(Cluster, _time + later, new(1), 1)}", new byte[1], Token);
+
     /// <summary>Takes a snapshot of the sealed state, and archives it as a base backup.</summary>
     internal async Task KeepBaseAsync()
     {
