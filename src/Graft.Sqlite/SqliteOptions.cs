@@ -79,6 +79,9 @@ public sealed record SqliteOptions
     /// </summary>
     internal Func<long>? FreeBytes { get; init; }
 
+    /// <summary>Observes the writes of a replay; null on a node.</summary>
+    internal IWriterObserver? Observer { get; init; }
+
     /// <summary>The rule set that this node offers. Tests set an older one to emulate an earlier release.</summary>
     internal SqlRules Rules { get; init; } = SqlRules.Newest;
 

@@ -303,6 +303,7 @@ public sealed partial class SqliteStateMachine
             Pages = _options.Inline ? null : new ChangedPages(),
         };
         session.ThrowIfFileFailed();
+        session.Hooks.Observer = _options.Observer;
         return new OpenDatabase(
             session,
             _agreement,

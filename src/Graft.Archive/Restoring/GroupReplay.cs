@@ -45,6 +45,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>Receives the number of entries applied and the total.</summary>
     internal Action<long, long>? Applying { get; init; }
 
+    /// <summary>Receives the evidence for an undo, if that is the purpose of the replay.</summary>
+    internal WriteHistory? History { get; init; }
+
     /// <summary>The last entry applied to the database.</summary>
     internal EntryId Applied => _replay?.Applied ?? default;
 
@@ -127,6 +130,17 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                     await DisposeAsync();
                 }
             }
+        }
+    }
+
+    /// <summary>Lists the archive again, and continues toward an entry as far as the archive reaches.</summary>
+    /// <inheritdoc cref="GoToAsync" path="/exception"/>
+    internal async Task AdvanceAsync(LogIndex last, CancellationToken cancellation)
+    {
+        _listed = await source.ReadAsync(cancellation);
+        if (_listed.Histories is [{ Known: { } known }, ..] && known.Last > Applied.Index)
+        {
+            await GoToAsync(RestorePoint.After(known.Last < last ? known.Last : last), cancellation);
         }
     }
 
@@ -214,6 +228,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     {
         await DisposeAsync();
         _snapshot = from?.Last;
+        History?.StartAfter(_snapshot ?? default);
         if (_attempt > 0)
         {
             Directory.Delete(Path.Join(scratch, $"{_attempt}"), recursive: true);
@@ -241,6 +256,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                     Directory = database,
                     Library = library,
                     DigestBytesPerSecond = DigestBytesPerSecond,
+                    Observer = History,
                 }
             );
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);

@@ -1,4 +1,5 @@
 using Graft.Archive;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -8,16 +9,21 @@ internal sealed class ReplayProgress(Invocation run) : IDisposable
     private TransferBar? _loading;
     private TransferBar? _applying;
 
-    public void Dispose()
+    public void Dispose() => Clear();
+
+    /// <summary>Removes the progress bars. They appear again if the replay continues.</summary>
+    internal void Clear()
     {
         _loading?.Dispose();
         _applying?.Dispose();
+        (_loading, _applying) = (null, null);
     }
 
     /// <summary>Creates a replay that reports its progress to this instance.</summary>
-    internal GroupReplay Follow(GroupSource source, string scratch) =>
+    internal GroupReplay Follow(GroupSource source, string scratch, WriteHistory? history = null) =>
         new(source, scratch, run.SqliteLibrary, run.Terminal.Time)
         {
+            History = history,
             Loading = (done, total) =>
                 (_loading ??= TransferBar.OfBytes(run, "loading a snapshot", total)).Report(done),
             Applying = (done, total) =>

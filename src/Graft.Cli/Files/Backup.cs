@@ -121,7 +121,8 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return [.. run.Seeds.Addresses.Concat(others).Distinct()];
     }
 
-    private static async Task<ulong> IndexAsync(
+    /// <summary>Returns the applied index that a read sees.</summary>
+    internal static async Task<ulong> IndexAsync(
         Invocation run,
         Connection connection,
         bool isStale,

@@ -55,11 +55,22 @@ internal static class ArchiveUndo
             bool enforcesKeys = await QueryForeignKeysAsync(run, connection, cancellation);
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
-            FoundWrite write = await ArchiveFailure.CatchAsync(archive, async () =>
-            {
-                GroupSource source = await input.FindAsync(run, archive, cancellation, connection.Client.Cluster);
-                return await ReplayAsync(run, source, entryIndex, scratch, cancellation);
-            });
+            GroupSource source = await ArchiveFailure.CatchAsync(archive, async () =>
+                await input.FindAsync(run, archive, cancellation, connection.Client.Cluster)
+            );
+            var history = new WriteHistory(entryIndex);
+            using var progress = new ReplayProgress(run);
+            await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"), history);
+            FoundWrite write = await ArchiveFailure.CatchAsync(archive, () =>
+                ReplayAsync(run, replay, entryIndex, scratch, cancellation)
+            );
+            var later = new HistoryReplay(replay, history, run.Terminal.Time);
+            using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellation));
+            var log = new ClusterLog(http, run.Timeout);
+            bool isArchiving = await log.MayBeArchivingAsync(cancellation);
+
+            // Replay the backlog first, so that the copy of the current database is still fresh when the script runs.
+            await CatchUpAsync(waits: false);
 
             string sql = scratch.PathOf("rows.sql");
             var request = new UndoRequest(
@@ -72,6 +83,7 @@ internal static class ArchiveUndo
             )
             {
                 Library = run.SqliteLibrary,
+                History = history,
             };
             string? confirmed = null;
             var rejected = new HashSet<string>(StringComparer.Ordinal);
@@ -85,6 +97,7 @@ internal static class ArchiveUndo
                     isStale: false,
                     cancellation
                 );
+                await CatchUpAsync(waits: isArchiving);
                 UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
                 if (run.Typed.GetValue(dryRun) || !plan.HasChanges)
@@ -131,6 +144,15 @@ internal static class ArchiveUndo
                             + $"{Words.Number(index)}\n"
                 );
                 return ExitCodeOf(plan, archive, entryIndex);
+            }
+
+            // A backup reports only a lower bound of its index. A read after the backup gives an upper bound.
+            async Task CatchUpAsync(bool waits)
+            {
+                ulong applied = await Backup.IndexAsync(run, connection, isStale: false, cancellation);
+                LogIndex last = await log.FindLastWriteAsync(applied, cancellation);
+                await ArchiveFailure.CatchAsync(archive, () => later.CatchUpAsync(last, waits, cancellation));
+                progress.Clear();
             }
         });
     }
@@ -248,18 +270,17 @@ internal static class ArchiveUndo
 
     private static async Task<FoundWrite> ReplayAsync(
         Invocation run,
-        GroupSource source,
+        GroupReplay replay,
         LogIndex entryIndex,
         ScratchDirectory scratch,
         CancellationToken cancellation
     )
     {
-        using var progress = new ReplayProgress(run);
-        await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
         await replay.GoToAsync(RestorePoint.Before(entryIndex), cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("before.db"), cancellation);
         await replay.GoToAsync(RestorePoint.After(entryIndex), cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("after.db"), cancellation);
+        replay.History!.Follow(scratch.PathOf("after.db"), run.SqliteLibrary, cancellation);
         return replay.Read is { } entry && FoundWrite.Of(entry) is { } write
             ? write
             : throw new FailureException(
@@ -317,6 +338,7 @@ internal static class ArchiveUndo
             }
         }
 
+        lines.AddRange(plan.Assumptions.Select(static assumption => $"  assumption: {assumption}"));
         if (plan.HasChanges)
         {
             lines.Add($"  the undo will be recorded in the table {UndoJournal.Table}");
@@ -359,11 +381,6 @@ internal static class ArchiveUndo
         if (table.Added > 0)
         {
             yield return $"{Words.Count(table.Added, "row")} inserted by the write will be kept";
-            if (table.Inserted > 0)
-            {
-                yield return "if the write changed keys along with other values, the inserted rows are the deleted "
-                    + "rows under their new keys. Delete them after the undo";
-            }
         }
 
         if (table.Updated > 0)

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Sqlite;
+using Graft.Storage;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -110,7 +111,18 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         CancellationToken cancellation
     )
     {
-        MatchedWrite write = await ReplayAsync(source, scratch, cancellation);
+        var history = new WriteHistory(entry) { RowIdsMax = 2 * RowsMax };
+        await using var replay = new GroupReplay(
+            source,
+            scratch.PathOf("replay"),
+            cluster.Options.SqliteLibrary,
+            TimeProvider.System
+        )
+        {
+            History = history,
+        };
+        MatchedWrite write = await ReplayAsync(replay, scratch, cancellation);
+        history.Follow(scratch.PathOf("after.db"), cluster.Options.SqliteLibrary, cancellation);
         var request = new UndoRequest(
             write.Index,
             write.Time,
@@ -122,11 +134,18 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         {
             Library = cluster.Options.SqliteLibrary,
             RowsMax = RowsMax,
+            History = history,
         };
         await using (FileStream current = File.Create(request.Current))
         {
             await database.BackupAsync(current, vacuum: false, cancellation);
         }
+
+        await new HistoryReplay(replay, history, TimeProvider.System).CatchUpAsync(
+            await FindLastWriteAsync(cancellation),
+            waits: true,
+            cancellation
+        );
 
         // Planning blocks for a long time, so keep it off the thread pool.
         UndoPlan plan = await Task.Factory.StartNew(
@@ -137,24 +156,38 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         );
         JsonObject response = ArchiveSearchApi.Describe(write with { Text = Cut(write.Text) });
         response["tables"] = new JsonArray([.. plan.Tables.Select(Describe)]);
+        response["assumptions"] = ListOf(plan.Assumptions);
         response["changes"] = plan.HasChanges;
         response["complete"] = plan.IsComplete;
         response["command"] = CommandFor(source);
         return response;
     }
 
+    // Other entries are archived only with the next write. A copy can be ahead of the applied index, but not of the
+    // commit index.
+    private async Task<LogIndex> FindLastWriteAsync(CancellationToken cancellation)
+    {
+        LogIndex last = (await cluster.Group.StatusAsync()).Commit;
+        for (int count = 0; count < HistoryReplay.RecentEntries && last > entry; count++)
+        {
+            EntryPage page = await cluster.Group.ReadEntriesAsync(last, cancellation: cancellation);
+            if (page.Entries is not [{ Kind: not EntryKind.Command }, ..])
+            {
+                break;
+            }
+
+            last = last.Previous;
+        }
+
+        return last;
+    }
+
     private async Task<MatchedWrite> ReplayAsync(
-        GroupSource source,
+        GroupReplay replay,
         ScratchSpace scratch,
         CancellationToken cancellation
     )
     {
-        await using var replay = new GroupReplay(
-            source,
-            scratch.PathOf("replay"),
-            cluster.Options.SqliteLibrary,
-            TimeProvider.System
-        );
         foreach ((LogIndex last, string name) in new[] { (entry.Previous, "before.db"), (entry, "after.db") })
         {
             await replay.GoToAsync(RestorePoint.After(last), cancellation);

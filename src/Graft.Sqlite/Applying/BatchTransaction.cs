@@ -362,6 +362,8 @@ internal sealed partial class BatchTransaction(
 
     private EntryEnd Run(Entry entry, bool hasLittleStack = false)
     {
+        Announce(entry.At);
+
         // The statements of an uploaded script do not repeat, so don't cache them.
         bool isLoaded = entry.Kind == SqlCommandKind.LoadRun;
         session.Hooks.Authorizer.Rights = entry.Rights;
@@ -388,6 +390,15 @@ internal sealed partial class BatchTransaction(
         }
     }
 
+    // Results don't depend on the statement cache, so an observer may have it cleared.
+    private void Announce(in AppliedAt at)
+    {
+        if (session.Hooks.Observer?.BeginEntry(at.Index, session.Names.Objects) == true)
+        {
+            session.Cache.Clear();
+        }
+    }
+
     // Each upload command is the only entry in its batch, so it is never replayed after another entry's rollback.
     private byte[] Load(SqlCommandKind kind, ReadOnlyMemory<byte> body, in AppliedAt at)
     {
@@ -409,6 +420,12 @@ internal sealed partial class BatchTransaction(
                 Open();
                 error = loads.End(name, at);
                 HasIncoming = error is null;
+                if (HasIncoming)
+                {
+                    Announce(at);
+                    session.Hooks.Observer?.Loaded();
+                }
+
                 break;
         }
 
@@ -426,12 +443,14 @@ internal sealed partial class BatchTransaction(
 
         session.ThrowIfFileFailed();
         session.Vfs.SetTime(at.Time);
+        Announce(at);
         session.Hooks.BeginEntry(at.Seed);
         session.Hooks.Authorizer.IsVacuuming = true;
         try
         {
             session.Connection.Execute("VACUUM");
             _hasVacuumed = true;
+            session.Hooks.Observer?.Vacuumed();
             session.ThrowIfFileFailed();
 
             // A cached statement would detect the schema change, but take more steps than a freshly prepared one.

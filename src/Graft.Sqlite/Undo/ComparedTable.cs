@@ -10,7 +10,10 @@ internal sealed class ComparedTable
     private readonly UndoDatabase _database;
     private readonly Lazy<(long RowId, string Condition)?> _survivor;
 
-    internal ComparedTable(UndoDatabase database, string name)
+    // The lowest rowid that the undo of a later write put back. Such a row is not a survivor.
+    private readonly long? _lowestReinserted;
+
+    internal ComparedTable(UndoDatabase database, string name, WriteHistory history, UndoJournal journal)
     {
         (_database, Name, Quoted) = (database, name, TableShape.Quoted(name));
         Before = TableVersion.Read(database, UndoDatabase.Before, name)!;
@@ -20,6 +23,8 @@ internal sealed class ComparedTable
         Identity = Before.HasHiddenRowId && !Before.IsKeyedByRowId ? [.. Before.Key, Before.RowId!] : Before.Key;
         Plan = new UndoTablePlan(RawText.Readable(name));
         _survivor = new(FindSurvivor);
+        _lowestReinserted = journal.LowestReinserted(name);
+        Evidence = new RowEvidence(database, this, history, journal);
     }
 
     internal string Name { get; }
@@ -57,8 +62,10 @@ internal sealed class ComparedTable
     /// </summary>
     internal (long RowId, string Condition)? Survivor => _survivor.Value;
 
-    /// <summary>The lowest rowid that the undo of a later write put back. Such a row is not a survivor.</summary>
-    internal long? LowestReinserted { get; init; }
+    internal RowEvidence Evidence { get; }
+
+    /// <summary>What the plan assumes about the table, as raw text.</summary>
+    internal SortedSet<string> Assumptions { get; } = new(StringComparer.Ordinal);
 
     /// <summary>A condition that is true if the columns have exactly these values, whatever their collation.</summary>
     internal static string HasValues(IEnumerable<KeyValuePair<string, string>> values) =>
@@ -150,7 +157,7 @@ internal sealed class ComparedTable
         && Now!.SchemaRow == After!.SchemaRow
         && Now.Stored.Take(After.Stored.Count).SequenceEqual(After.Stored);
 
-    /// <summary>Returns the rows whose other values the write moved to another key, where they still are.</summary>
+    /// <summary>Returns the rows that the write may have moved to another key, where they still are.</summary>
     internal UndoRow[] FindRekeyedRows()
     {
         if (Plan.Added == 0 || !IsComparable || !Rows.Values.Any(static row => row.IsDeleted))
@@ -158,9 +165,25 @@ internal sealed class ComparedTable
             return [];
         }
 
+        if (Evidence.MayAssignKeys && HasMovedRows())
+        {
+            // The update hook doesn't report the old key, so any row that is gone or was updated may have moved.
+            return [.. Rows.Values.Where(row => row.IsDeleted || Evidence.MayBeUpdatedByWrite(row.Key))];
+        }
+
+        // A write can also move a row by deleting it and inserting a copy.
         // With overlapping keys, as in SET id=id-1, most of the moved rows look updated.
         string[] columns = [.. Before.Stored.Except(Identity).Intersect(After!.Stored).Take(200)];
         return Twins("1").Length == 0 ? [] : Twins(Same(Before, "b", After, "a"));
+
+        bool HasMovedRows() =>
+            _database
+                .Literals(
+                    $"SELECT {string.Join(',', Identity)} FROM {After!.From} AS a WHERE NOT EXISTS (SELECT 1 FROM "
+                        + $"{Before.From} AS b WHERE {SameKey("b", "a")}) "
+                        + $"AND EXISTS (SELECT 1 FROM {Now!.From} AS n WHERE {SameKey("n", "a")})"
+                )
+                .Any(Evidence.MayBeUpdatedByWrite);
 
         string Values(string row) => string.Join("||','||", columns.Select(c => $"quote({row}.{c})").Append("''"));
 
@@ -197,13 +220,12 @@ internal sealed class ComparedTable
             return;
         }
 
-        long deleted = Rows.Count;
         Add(
             $"SELECT {keys} FROM {Before.From} AS b WHERE EXISTS ({match} AND NOT ({Same(Before, "b", After, "a")}))",
             false
         );
         Plan.Added =
-            deleted
+            Rows.Values.Count(static row => row.IsDeleted)
             + _database
                 .Integer($"SELECT (SELECT count(*) FROM {After.From})-(SELECT count(*) FROM {Before.From})")
                 .GetValueOrDefault();
@@ -212,9 +234,33 @@ internal sealed class ComparedTable
         {
             foreach (string[] key in _database.Literals(query).TakeWhile(_ => Rows.Count <= rowsMax))
             {
-                Rows.Add(_database.Retain(NameOf(key)), new UndoRow(this, key, isDeleted));
+                bool isReplaced = !isDeleted && Evidence.IsReplacedByWrite(key) && HasOtherName(key) != false;
+                Rows.Add(
+                    _database.Retain(NameOf(key)),
+                    new UndoRow(this, key, isDeleted || isReplaced) { MayBeReplaced = isReplaced }
+                );
             }
         }
+    }
+
+    /// <summary>Whether the write changed all unique text of a row beyond its case; null if there is none.</summary>
+    internal bool? HasOtherName(string[] key)
+    {
+        if (Before.Unique.Count == 0)
+        {
+            return null;
+        }
+
+        Dictionary<string, string> before = Read(Before, key)!;
+        Dictionary<string, string> after = Read(After, key)!;
+        bool[] differences =
+        [
+            .. from column in Before.Unique
+            let pair = (Old: before[column], New: after.GetValueOrDefault(column, "NULL"))
+            where pair.Old[0] is '\'' or 'X' or 'C' && pair.New[0] is '\'' or 'X' or 'C'
+            select !string.Equals(pair.Old, pair.New, StringComparison.OrdinalIgnoreCase),
+        ];
+        return differences.Length == 0 ? null : !differences.Contains(false);
     }
 
     internal bool HasSameKey(TableVersion? other) =>
@@ -258,19 +304,15 @@ internal sealed class ComparedTable
             ]
         );
         string rowId = Before.RowId!;
-        if (
-            _database.Integer(
-                $"SELECT a.{rowId} FROM {After.From} AS a JOIN {Now.From} AS n ON n.{rowId}=a.{rowId} "
-                    + $"WHERE ({same}) AND a.{rowId}<{Literal(LowestReinserted ?? long.MaxValue)} "
-                    + $"ORDER BY a.{rowId} DESC LIMIT 1"
-            )
-            is not { } highest
-        )
+        string query =
+            $"SELECT a.{rowId} FROM {After.From} AS a JOIN {Now.From} AS n ON n.{rowId}=a.{rowId} "
+            + $"WHERE ({same}) AND a.{rowId}<{Literal(_lowestReinserted ?? long.MaxValue)} ORDER BY a.{rowId} DESC";
+        if (_database.Literals(query).FirstOrDefault(row => !Evidence.IsInsertedBy(row, ulong.MaxValue)) is not { } key)
         {
             return null;
         }
 
-        string[] key = [Literal(highest)];
+        long highest = IntegerOf(key[0])!.Value;
         Dictionary<string, string> values = Read(After, key)!;
         return (highest, Exists(key, $"({Resembles(values)} OR {HasUniqueText(values) ?? "0"})"));
     }

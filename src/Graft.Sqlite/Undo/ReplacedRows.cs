@@ -5,7 +5,8 @@ namespace Graft.Sqlite;
 /// <summary>Finds the rows that look updated, but that the write may have replaced with other rows.</summary>
 /// <remarks>
 /// If a write deletes the highest rows and then inserts, SQLite assigns their rowids again. Reverting such a row would
-/// give the children of the new row to the old one.
+/// give the children of the new row to the old one. The log shows such inserts, so the values decide only if the write
+/// wasn't observed, or if it may have exchanged the keys of rows.
 /// </remarks>
 internal sealed class ReplacedRows(
     UndoDatabase database,
@@ -16,7 +17,14 @@ internal sealed class ReplacedRows(
     /// <summary>Sets <see cref="UndoRow.MayBeReplaced"/>, and skips such rows if they have newer children.</summary>
     internal void Find(ComparedTable table)
     {
-        if (!table.Before.IsKeyedByRowId || table.Before.Sequence is not null || table.Rows.Values.All(IsDeleted))
+        bool mayBeExchanged = table.Evidence.MayHaveExchangedKeys;
+        bool mayBeReused = !table.Evidence.CoversWrite && table.Before.Sequence is null;
+        if (!table.Evidence.CoversWrite)
+        {
+            table.Assumptions.Add($"the write didn't replace rows of {table.Name} with similar ones");
+        }
+
+        if (!table.Before.IsKeyedByRowId || !(mayBeExchanged || mayBeReused) || table.Rows.Values.All(IsDeleted))
         {
             return;
         }
@@ -57,11 +65,12 @@ internal sealed class ReplacedRows(
             }
 
             // A reloaded table can end with rows that look unchanged, so some evidence counts below those too.
-            bool? hasOtherName = HasOtherName(row);
+            bool? hasOtherName = table.HasOtherName(key);
             bool isAllNew = (others.Length > 1 || hasDeletes) && !others.Except(row.Changed).Any();
             bool hasLostChildren = withDeletedChildren.Contains(key[0]);
             row.MayBeReplaced =
-                isAllNew
+                mayBeExchanged
+                || isAllNew
                 || (hasOtherName == true && (isInTail || hasLostChildren))
                 || (hasOtherName is null && isInTail && (isResized || hasLostChildren) && row.Changes(data));
             if (row.MayBeReplaced)
@@ -82,27 +91,6 @@ internal sealed class ReplacedRows(
 
     private static string IdentityOf(ComparedTable child) =>
         string.Join(',', child.Identity.Select(static column => $"c.{column}"));
-
-    // Whether all unique text is different, and not just edited; null if there is none to compare.
-    private static bool? HasOtherName(UndoRow row)
-    {
-        ComparedTable table = row.Table;
-        if (table.Before.Unique.Count == 0)
-        {
-            return null;
-        }
-
-        Dictionary<string, string> before = table.Read(table.Before, row.Key)!;
-        Dictionary<string, string> after = table.Read(table.After, row.Key)!;
-        bool[] differences =
-        [
-            .. from column in table.Before.Unique
-            let pair = (Old: before[column], New: after.GetValueOrDefault(column, "NULL"))
-            where pair.Old[0] is '\'' or 'X' or 'C' && pair.New[0] is '\'' or 'X' or 'C'
-            select !string.Equals(pair.Old, pair.New, StringComparison.OrdinalIgnoreCase),
-        ];
-        return differences.Length == 0 ? null : !differences.Contains(false);
-    }
 
     private IEnumerable<string> ParentsOfDeletedRows(UndoForeignKey key, ComparedTable parent) =>
         tables.GetValueOrDefault(key.Child) is { IsComparable: true } child
@@ -141,7 +129,10 @@ internal sealed class ReplacedRows(
         foreach (string[] values in database.Literals($"SELECT p.{key.To[0]},{columns} {children}"))
         {
             count++;
-            if (parent.Rows.GetValueOrDefault(parent.NameOf(values[..1])) is not { MayBeReplaced: true } row)
+            if (
+                parent.Rows.GetValueOrDefault(parent.NameOf(values[..1]))
+                is not { MayBeReplaced: true, IsDeleted: false } row
+            )
             {
                 continue;
             }

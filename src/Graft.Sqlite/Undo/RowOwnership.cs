@@ -7,7 +7,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// A key that the application chose identifies a row. A rowid that SQLite may have reused does not, so such a parent
-/// counts as the same row only with further evidence (<see cref="IdentityOf"/>).
+/// counts as the same row only if the log proves it (<see cref="RowEvidence"/>), or else if its values suggest it
+/// (<see cref="IdentityOf"/>).
 /// </remarks>
 internal sealed class RowOwnership(
     UndoDatabase database,
@@ -57,11 +58,15 @@ internal sealed class RowOwnership(
         foreach ((UndoRow row, UndoRow parent, string reason) in _dependencies)
         {
             row.DependOn(parent, reason);
-            parent.IsRequired |= parent.MayBeReplaced;
+            parent.IsRequired |= parent is { MayBeReplaced: true, IsDeleted: false };
             if (parent.Action is UndoAction.Present or UndoAction.RestoredEarlier)
             {
                 if (!checks.TryGetValue(parent, out (string Condition, bool IsTrue) same))
                 {
+                    parent.Table.Assumptions.Add(
+                        $"a row of {parent.Table.Name} that is already restored is the same row while it has "
+                            + "its old values"
+                    );
                     string brief = database.Retain(HasOldValues(parent, isBrief: true));
                     checks[parent] = same = (brief, database.IsTrue(HasOldValues(parent)));
                 }
@@ -122,6 +127,15 @@ internal sealed class RowOwnership(
             row.Skip("the write may have changed its key, so restoring it could duplicate it");
         }
 
+        // The write may have chosen the rowid, so a new rowid for the old row could duplicate it.
+        foreach (UndoRow row in table.Restored.Where(static row => row.MayBeReplaced))
+        {
+            if (database.IsTrue(table.Exists(row.Key)) && !database.IsTrue(HasOldValues(row)))
+            {
+                row.Skip("the write replaced it with another row, which has its rowid");
+            }
+        }
+
         foreach (UndoRow row in table.Rows.Values.Where(static row => !row.IsDeleted))
         {
             Dictionary<string, string> before = table.Read(table.Before, row.Key)!;
@@ -145,6 +159,14 @@ internal sealed class RowOwnership(
             {
                 row.Skip($"it was deleted by a later write, whose undo gave it the new rowid {Literal(moved)}");
             }
+            else if (!database.IsTrue(table.Exists(row.Key)))
+            {
+                row.Skip("it was deleted by a later write");
+            }
+            else if (table.Evidence.Identify(row.Key) == RowIdentity.Different)
+            {
+                row.Skip("it was replaced by a later write");
+            }
             else if (!database.IsTrue(table.Exists(row.Key, table.IsUnchanged(after))))
             {
                 if (database.IsTrue(table.Exists(row.Key, table.Matches(before))))
@@ -152,8 +174,7 @@ internal sealed class RowOwnership(
                     row.Action = UndoAction.Present;
                 }
 
-                bool exists = database.IsTrue(table.Exists(row.Key));
-                row.Skip(exists ? "it was modified by a later write" : "it was deleted by a later write");
+                row.Skip("it was modified by a later write");
             }
         }
     }
@@ -314,8 +335,11 @@ internal sealed class RowOwnership(
         }
 
         // A key that contains a reference, such as (order, line), is only as reliable as that reference.
+        bool isPresent = database.IsTrue(table.Exists(identity, isParent));
+        RowIdentity known = isPresent ? table.Evidence.IdentifyParent(identity) : RowIdentity.Different;
         List<string> conditions = [IsSame(isBrief: true)];
-        bool isTrue = database.IsTrue(IsSame(isBrief: false));
+        bool isTrue =
+            known == RowIdentity.Unknown ? database.IsTrue(IsSame(isBrief: false)) : known == RowIdentity.Same;
         foreach (UndoForeignKey outer in _keys.Where(outer => outer.Child == key.Parent).Except(path))
         {
             if (
@@ -338,13 +362,14 @@ internal sealed class RowOwnership(
         );
 
         string IsSame(bool isBrief) =>
-            table.Exists(identity, $"{isParent} AND ({IdentityOf(table, identity, isBrief)})");
+            table.Exists(identity, $"{isParent} AND ({IdentityOf(table, identity, isBrief, known)})");
 
         Parent Check(string condition, string reason) => new(null, condition, database.IsTrue(condition), reason);
     }
 
-    // A condition that the current row with this key is the row that had the key after the write.
-    private static string IdentityOf(ComparedTable table, string[] key, bool isBrief)
+    // A condition that the current row with this key is the row that had the key after the write. If the log proves
+    // that, the condition only guards against writes between the plan and the script.
+    private static string IdentityOf(ComparedTable table, string[] key, bool isBrief, RowIdentity known)
     {
         long rowId = IntegerOf(key[0]).GetValueOrDefault();
         if (table.Before.RowId is null || (table.Before.IsKeyedByRowId && table.IsReserved(rowId)))
@@ -356,12 +381,16 @@ internal sealed class RowOwnership(
         Dictionary<string, string> after = table.Read(table.After, key)!;
         Func<Dictionary<string, string>, string> matches = isBrief ? table.Resembles : table.Matches;
 
+        Dictionary<string, string>? now = known == RowIdentity.Same ? table.Read(table.Now, key) : null;
+
         // A table that was emptied and filled again can seem to have a survivor, so different unique text outweighs it.
         string? hasUniqueText = table.HasUniqueText(after);
         string?[] evidence =
         [
             matches(after),
             matches(table.Read(table.Before, key)!),
+            now is null ? null : matches(now),
+            now is null ? null : table.HasUniqueText(now),
             hasUniqueText,
             !table.Before.IsKeyedByRowId ? $"{table.Before.RowId}={after[table.Before.RowId]}"
             : hasUniqueText is null && table.Survivor is { } survivor && survivor.RowId > rowId ? survivor.Condition

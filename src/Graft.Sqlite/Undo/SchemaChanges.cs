@@ -96,6 +96,29 @@ internal sealed class SchemaChanges(UndoDatabase database)
         }
     }
 
+    /// <summary>Reports the constraints that the write removed from a table, unless they are back.</summary>
+    internal static void ReportRemovedConstraints(ComparedTable table)
+    {
+        if (table.After is not { } after || after.Sql == table.Before.Sql)
+        {
+            return;
+        }
+
+        HashSet<string> kept =
+        [
+            .. new TableDefinition(after.Sql).Constraints.Keys,
+            .. new TableDefinition(table.Now?.Sql ?? "").Constraints.Keys,
+        ];
+        foreach ((string key, (string? column, string sql)) in new TableDefinition(table.Before.Sql).Constraints)
+        {
+            if (!kept.Contains(key) && (column is null || (after.Has(column) && table.Before.Has(column))))
+            {
+                string of = column is null ? "" : $" of the column {table.Before.NameOf(column)}";
+                table.Plan.Omit($"the write removed or redefined the constraint {sql}{of}, which undo can't restore");
+            }
+        }
+    }
+
     /// <summary>Skips the rows that no longer fit into their table.</summary>
     internal static void SkipUnfitRows(ComparedTable table)
     {
@@ -114,11 +137,20 @@ internal sealed class SchemaChanges(UndoDatabase database)
             }
         }
 
+        // The rows of a table that the write dropped belong in any table that has taken its place.
+        if (table.After is not null && table.Evidence.Replacement is { } replacement)
+        {
+            foreach (UndoRow row in table.Restored)
+            {
+                row.Skip(replacement);
+            }
+        }
+
         if (table.IsComparable && table.Restored.Any() && ReusedNames(table) is { Length: > 0 } reused)
         {
             foreach (UndoRow row in table.Restored)
             {
-                row.Skip($"{Describe(table, reused)} may have been renamed, and the name given to another column");
+                row.Skip($"{Describe(table, reused)} may have been dropped or renamed, and the name used again");
             }
         }
 
@@ -184,7 +216,9 @@ internal sealed class SchemaChanges(UndoDatabase database)
         [
             .. from column in table.Columns.Except(table.Identity)
             let earlier = before.Take(before.IndexOf(column))
-            where now.Take(now.IndexOf(column)).Except(earlier).Any() && !table.HasKeptValues(column)
+            where
+                table.Evidence.IsLost(column)
+                || (now.Take(now.IndexOf(column)).Except(earlier).Any() && !table.HasKeptValues(column))
             select column,
         ];
     }

@@ -19,6 +19,18 @@ internal sealed class UndeclaredReferences(UndoDatabase database, List<UndoForei
                 .SelectMany(static key => key.From);
             foreach (string column in child.Columns.Except(declared))
             {
+                if (
+                    column != child.Before.RowId
+                    && child.Restored.Any(row => row.Changes([column]))
+                    && tables.Exists(table => table.Before.IsKeyedByRowId && MayReference(child, column, table))
+                )
+                {
+                    child.Assumptions.Add(
+                        $"no later write replaced a row that {child.Name}.{child.Before.NameOf(column)} references "
+                            + "without a foreign key"
+                    );
+                }
+
                 foreach (ComparedTable parent in parents.Where(parent => MayReference(child, column, parent)))
                 {
                     Protect(child, column, parent);

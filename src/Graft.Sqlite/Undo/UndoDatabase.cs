@@ -16,6 +16,9 @@ internal sealed class UndoDatabase(SqliteConnection connection, long bytesMax, C
     /// <summary>Whether a deferred foreign key is violated.</summary>
     internal bool HasOpenForeignKeys => connection.HasOpenForeignKeys();
 
+    internal static SqliteConnection Open(SqliteLibrary library, string path) =>
+        SqliteConnection.Open(library, Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+
     /// <summary>Joins conditions with AND, in groups, because SQLite limits the depth of an expression.</summary>
     internal static string All(IEnumerable<string> conditions) =>
         string.Join(

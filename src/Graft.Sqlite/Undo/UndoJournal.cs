@@ -17,6 +17,7 @@ internal sealed class UndoJournal
     private readonly Dictionary<(string Table, string Row), (long? RowId, bool IsSaved)> _earlier = [];
     private readonly UndoDatabase _database;
     private readonly List<string> _laterWrites = [];
+    private readonly HashSet<string> _withOlderRows = new(StringComparer.Ordinal);
     private readonly long _runsOfAllWrites;
     private readonly ulong _entry;
     private readonly string _write;
@@ -44,6 +45,12 @@ internal sealed class UndoJournal
             }
         }
 
+        string known = TableVersion.Read(database, After, Table) is null ? "" : $" EXCEPT {InsertsIn(After)}";
+        _withOlderRows.UnionWith(
+            from run in database.Texts(InsertsIn(Current) + known)
+            where SqlLiteral.Of(run[0]) != _write && !_laterWrites.Contains(SqlLiteral.Of(run[0]))
+            select run[1]
+        );
         string query = $"SELECT table_name,row_key,new_rowid,saved,run FROM {Table} WHERE entry={_write}";
         foreach (string[] row in database.Texts(query))
         {
@@ -81,8 +88,33 @@ internal sealed class UndoJournal
     internal long? LowestReinserted(string table) => OfLaterWrites("min(new_rowid)", table, "saved IS NULL");
 
     /// <summary>Returns the new rowid that the undo of a later write gave to the row with this key.</summary>
-    internal long? LaterRowIdOf(ComparedTable table, string[] key) =>
-        OfLaterWrites("min(new_rowid)", table.Name, $"row_key={SqlLiteral.Of(table.NameOf(key))}");
+    internal long? LaterRowIdOf(ComparedTable table, string[] key)
+    {
+        string isMoved = $"row_key={SqlLiteral.Of(table.NameOf(key))} AND new_rowid NOT NULL";
+        const string Index = "CAST(entry AS INTEGER)";
+
+        // If the rowid was reused before that write, its undo moved the newer row.
+        return
+            OfLaterWrites($"min({Index})", table.Name, isMoved) is { } first
+            && !table.Evidence.IsInsertedBy(key, (ulong)first - 1)
+            ? OfLaterWrites("min(new_rowid)", table.Name, $"{isMoved} AND {Index}={Literal(first)}")
+            : null;
+    }
+
+    /// <summary>Returns the new rowids that any undo has assigned in a table.</summary>
+    internal HashSet<long> NewRowIdsIn(string table) =>
+        _runsOfAllWrites == 0
+            ? []
+            :
+            [
+                .. _database
+                    .Texts($"SELECT new_rowid FROM {Table} WHERE table_name={SqlLiteral.Of(table)} AND saved=0")
+                    .Select(static row => IntegerOf(row[0]))
+                    .OfType<long>(),
+            ];
+
+    /// <summary>Whether the undo of an earlier write has inserted rows into a table since this write.</summary>
+    internal bool HasRestoredOlderRows(string table) => _withOlderRows.Contains(table);
 
     /// <summary>Records the lowest rowid that this run inserts into a table; empty if it inserts none.</summary>
     internal string RecordInserts(ComparedTable table) =>
@@ -164,6 +196,9 @@ internal sealed class UndoJournal
         string name = $"{row.Table.Before.NameOf(row.Table.Before.RowId!)}={row.Key[^1]}";
         return $"(SELECT new_rowid FROM {Table} WHERE {Of(row, name)})";
     }
+
+    private static string InsertsIn(string schema) =>
+        $"SELECT entry,table_name,run FROM {schema}.{Table} WHERE saved IS NULL";
 
     private static IEnumerable<string> SideColumns(ComparedTable table) =>
         table.Before.Stored.Skip(table.Before.HasHiddenRowId && table.Before.Stored.Count > 1 ? 1 : 0);

@@ -10,6 +10,9 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
 {
     internal IReadOnlyList<UndoTablePlan> Tables => tables;
 
+    /// <summary>What the plan relies on although the log doesn't prove it.</summary>
+    internal IReadOnlyList<string> Assumptions { get; init; } = [];
+
     /// <summary>Whether there is a script to run.</summary>
     internal bool HasChanges => hasChanges;
 
@@ -60,7 +63,9 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
         return differences;
     }
 
-    /// <summary>Writes the properties <c>tables</c> and <c>complete</c> into an open JSON object.</summary>
+    /// <summary>
+    /// Writes the properties <c>tables</c>, <c>assumptions</c> and <c>complete</c> into an open JSON object.
+    /// </summary>
     internal void WriteJson(Utf8JsonWriter json)
     {
         json.WriteStartArray("tables");
@@ -70,6 +75,7 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
         }
 
         json.WriteEndArray();
+        UndoTablePlan.WriteArray(json, "assumptions", Assumptions);
         json.WriteBoolean("complete", IsComplete);
     }
 }

@@ -31,6 +31,7 @@ internal sealed class UndoPlanner
     private readonly TriggerSuspension _triggers;
     private readonly List<ComparedTable> _tables;
     private readonly RowOwnership _ownership;
+    private readonly WriteHistory _history;
     private long _scriptBytes;
 
     private UndoPlanner(UndoDatabase database, UndoRequest request, List<DumpedTable> tables, Stream script)
@@ -38,13 +39,8 @@ internal sealed class UndoPlanner
         (_database, _script) = (database, script);
         (_schema, _journal, _triggers) = (new(database), new(database, request), new(database));
         tables.ForEach(_schema.RecreateIfDropped);
-        _tables =
-        [
-            .. tables.Select(table => new ComparedTable(database, table.Name)
-            {
-                LowestReinserted = _journal.LowestReinserted(table.Name),
-            }),
-        ];
+        _history = request.History;
+        _tables = [.. tables.Select(table => new ComparedTable(database, table.Name, _history, _journal))];
         _ownership = new(database, _journal, _tables, request.EnforcesForeignKeys);
     }
 
@@ -83,9 +79,6 @@ internal sealed class UndoPlanner
         }
     }
 
-    private static SqliteConnection Open(SqliteLibrary library, string path) =>
-        SqliteConnection.Open(library, Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
-
     private static string PathOf(string path) => SqlLiteral.Of(RawText.From(Path.GetFullPath(path)));
 
     private UndoPlan Plan(List<DumpedTable> virtualTables, int rowsMax)
@@ -111,13 +104,17 @@ internal sealed class UndoPlanner
             }
 
             SchemaChanges.SkipUnfitRows(table);
+            SchemaChanges.ReportRemovedConstraints(table);
         }
 
         _ownership.Resolve();
         bool hasChanges = WriteScript();
         _script.Flush();
         _tables.ForEach(Summarize);
-        var plan = new UndoPlan(ReportLosses(virtualTables), _journal.OfRun, hasChanges);
+        var plan = new UndoPlan(ReportLosses(virtualTables), _journal.OfRun, hasChanges)
+        {
+            Assumptions = [.. ListAssumptions().Select(RawText.Readable)],
+        };
         var outcome = new List<string[]>();
         for (int count = -1; hasChanges && count < outcome.Count; )
         {
@@ -128,6 +125,33 @@ internal sealed class UndoPlanner
 
         plan.RecordOutcome(outcome);
         return plan;
+    }
+
+    private IEnumerable<string> ListAssumptions()
+    {
+        if (!_history.IsComplete && Rows.Any())
+        {
+            yield return "rows with the same key and similar values are the same rows, because some later writes "
+                + "are not in the archive or can't be replayed";
+        }
+
+        foreach (ComparedTable table in _tables)
+        {
+            if (table.Restored.Any(static row => row.MustMove) && !table.Before.HasHiddenRowId)
+            {
+                yield return $"SQLite assigned the rowids of {table.Name}, and only foreign keys reference them";
+            }
+
+            if (table.Rows.Values.Any(static row => row is { Action: UndoAction.Present, IsDeleted: true }))
+            {
+                yield return $"a row of {table.Name} with the key and all values of a deleted row is that row";
+            }
+
+            foreach (string assumption in table.Assumptions)
+            {
+                yield return assumption;
+            }
+        }
     }
 
     // Repeats the trial without the rejected rows until SQLite accepts all of it. Returns whether there is a script.

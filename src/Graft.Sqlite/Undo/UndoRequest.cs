@@ -25,6 +25,11 @@ internal sealed record UndoRequest(
     /// <summary>A node's size limit for one script. It also bounds the keys and conditions in memory.</summary>
     internal long BytesMax { get; init; } = 256L * 1024 * 1024;
 
+    /// <summary>
+    /// The evidence from the log. Where it has none, the identity of rows is inferred from their values.
+    /// </summary>
+    internal WriteHistory History { get; init; } = new(default);
+
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
 }

@@ -40,7 +40,10 @@ internal sealed class UndoRow(ComparedTable table, string[] key, bool isDeleted)
     /// <summary>The references to other rows of the undo, one for each column of a foreign key.</summary>
     internal (string Column, UndoRow? Parent, string ParentColumn)[] References { get; set; } = [];
 
-    /// <summary>Whether the write may have deleted the row and inserted another one, which got its rowid.</summary>
+    /// <summary>
+    /// Whether the write may have deleted the row and inserted another one, which got its rowid. If the log shows that
+    /// it did, the row also counts as deleted.
+    /// </summary>
     internal bool MayBeReplaced { get; set; }
 
     /// <summary>Whether the row is inserted with a rowid that isn't its key, and that nothing can reference.</summary>

@@ -78,7 +78,7 @@ internal sealed class UndoTablePlan(string name)
         json.WriteEndObject();
     }
 
-    private static void WriteArray(Utf8JsonWriter json, string property, IEnumerable<string> values)
+    internal static void WriteArray(Utf8JsonWriter json, string property, IEnumerable<string> values)
     {
         json.WriteStartArray(property);
         foreach (string value in values)

@@ -22,7 +22,7 @@ internal sealed unsafe partial class WriterHooks
     /// <param name="afterSteps">The limit takes effect after this many steps at the latest.</param>
     internal void LimitTriggerDepth(int depth, long afterSteps)
     {
-        _pendingDepth = (depth, _callsLeft - (afterSteps / StepsPerCall));
+        _pendingDepth = (depth, _calls.Left - (afterSteps / StepsPerCall));
         ApplyPendingDepth();
     }
 
@@ -82,7 +82,7 @@ internal sealed unsafe partial class WriterHooks
 
     private void ApplyPendingDepth()
     {
-        if (_pendingDepth is { } pending && _callsLeft <= pending.CallsLeft)
+        if (_pendingDepth is { } pending && _calls.Left <= pending.CallsLeft)
         {
             _pendingDepth = null;
             SetTriggerDepth(pending.Depth);

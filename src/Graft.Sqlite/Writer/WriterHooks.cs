@@ -30,8 +30,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     private GCHandle _self;
     private EntryRandom _random;
     private int _totalChangesBase;
-    private long _callsAllowed;
-    private long _callsLeft;
+    private (long Allowed, long Left) _calls;
     private int? _shownChanges;
 
     internal WriterHooks(SqliteConnection connection, SqlRules rules)
@@ -69,6 +68,9 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// <summary>Notified of each inserted row; null on a connection that does not apply entries.</summary>
     internal GeneratedIds? OpenIds { get; set; }
 
+    /// <summary>The observer of a replay; null on a node.</summary>
+    internal IWriterObserver? Observer { get; set; }
+
     /// <summary>Whether one of our functions is running a nested statement, whose steps are not counted.</summary>
     internal bool IsNested { get; set; }
 
@@ -101,7 +103,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// The steps taken since <see cref="BeginSteps"/>, counted in whole thousands per statement. SQLite's inner
     /// statements are included.
     /// </summary>
-    internal long StepsSeen => (_callsAllowed - _callsLeft) * StepsPerCall;
+    internal long StepsSeen => (_calls.Allowed - _calls.Left) * StepsPerCall;
 
     /// <summary>The maximum length of a blob from <c>randomblob</c>.</summary>
     internal int ValueBytesMax { get; set; } = FixedSettings.ValueBytesMax;
@@ -185,7 +187,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// <summary>Sets the step limit for a statement.</summary>
     internal void BeginSteps(long steps)
     {
-        _callsAllowed = _callsLeft = Math.Max(0, steps) / StepsPerCall;
+        _calls.Allowed = _calls.Left = Math.Max(0, steps) / StepsPerCall;
         WasInterrupted = false;
         TriggerDepth = TriggerFrames.DepthMax;
         VirtualRowId = null;
@@ -316,15 +318,20 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
+            WriterHooks hooks = Of(argument);
+            if (hooks.Observer is { } observer && SqliteLibrary.Span(database).SequenceEqual("main"u8))
+            {
+                observer.Compiled((AuthorizerAction)action, SqliteLibrary.Span(first), SqliteLibrary.Span(second));
+            }
+
             return (int)
-                Of(argument)
-                    .Authorizer.Authorize(
-                        (AuthorizerAction)action,
-                        SqliteLibrary.Span(first),
-                        SqliteLibrary.Span(second),
-                        SqliteLibrary.Span(database),
-                        SqliteLibrary.Span(within)
-                    );
+                hooks.Authorizer.Authorize(
+                    (AuthorizerAction)action,
+                    SqliteLibrary.Span(first),
+                    SqliteLibrary.Span(second),
+                    SqliteLibrary.Span(database),
+                    SqliteLibrary.Span(within)
+                );
         }
         catch (Exception exception)
         {
@@ -337,38 +344,44 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     {
         try
         {
+            WriterHooks hooks = Of(argument);
+            if (hooks.Observer is { } observer && SqliteLibrary.Span(database).SequenceEqual("main"u8))
+            {
+                observer.RowChanged((AuthorizerAction)operation, SqliteLibrary.Span(table), rowId);
+            }
+
             // Deleting a row with the maximum rowid is harmless, and is the way to remove one that came from a loaded
             // file.
             if (rowId == long.MaxValue && operation != (int)AuthorizerAction.Delete)
             {
-                Of(argument).SawLastRowId = true;
+                hooks.SawLastRowId = true;
             }
 
             const long AutomergeRow = 2;
             if (
                 rowId == AutomergeRow
                 && operation != (int)AuthorizerAction.Delete
-                && Of(argument).Authorizer.IsStatShadowTable(SqliteLibrary.Span(table))
+                && hooks.Authorizer.IsStatShadowTable(SqliteLibrary.Span(table))
             )
             {
-                Of(argument).SawAutomerge = true;
+                hooks.SawAutomerge = true;
             }
 
             if (operation == (int)AuthorizerAction.Insert)
             {
-                Of(argument).Pieces.RecordInsert(SqliteLibrary.Span(table), rowId);
-                Of(argument).Merges.RecordInsert(SqliteLibrary.Span(table));
-                Of(argument).OpenIds?.RecordApplied(SqliteLibrary.Span(table), rowId);
+                hooks.Pieces.RecordInsert(SqliteLibrary.Span(table), rowId);
+                hooks.Merges.RecordInsert(SqliteLibrary.Span(table));
+                hooks.OpenIds?.RecordApplied(SqliteLibrary.Span(table), rowId);
             }
 
-            if (operation == (int)AuthorizerAction.Insert && Of(argument).Ids is { IsChoosing: true } ids)
+            if (operation == (int)AuthorizerAction.Insert && hooks.Ids is { IsChoosing: true } ids)
             {
                 ids.RecordInserted(rowId);
             }
 
             if (operation == (int)AuthorizerAction.Insert && OwnNames.IsRowOfVirtual(SqliteLibrary.Span(table)))
             {
-                Of(argument).VirtualRowId = rowId;
+                hooks.VirtualRowId = rowId;
             }
         }
         catch (Exception exception)
@@ -397,7 +410,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         try
         {
             WriterHooks hooks = Of(argument);
-            if (hooks.IsNested || --hooks._callsLeft >= 0)
+            if (hooks.IsNested || --hooks._calls.Left >= 0)
             {
                 hooks.ApplyPendingDepth();
                 return 0;

@@ -352,6 +352,7 @@ internal sealed class WriterSession : IDisposable
         Cache.Clear();
         Hooks.Ids?.Forget();
         SchemaObject[] objects = SchemaObject.ReadAll(Connection);
+        Hooks.Observer?.SchemaChanged(objects);
         DeferredKeys.ScanSchema(objects);
         Costs = new SchemaCosts(objects, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
         Names = new SchemaNames(Connection, objects, Costs);

@@ -1,21 +1,42 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Graft.Consensus;
+
 namespace Graft.Sqlite.Tests;
 
 /// <summary>A live database, and the copies of it that an undo needs.</summary>
-internal sealed class UndoFiles : IDisposable
+internal sealed unsafe class UndoFiles : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("graft-undo-").FullName;
     private readonly bool _enforcesKeys;
 
-    internal UndoFiles(bool enforcesKeys = true)
+    private readonly Dictionary<ulong, WriteHistory> _histories = [];
+    private GCHandle _self;
+    private ulong _index;
+
+    /// <param name="enforcesKeys">Whether foreign keys are enforced.</param>
+    /// <param name="isObserved">
+    /// Whether plans get the evidence of a replay. Each call of <see cref="TryWrite"/> is then a log entry.
+    /// </param>
+    internal UndoFiles(bool enforcesKeys = true, bool isObserved = false)
     {
         _enforcesKeys = enforcesKeys;
         const OpenFlags Flags = OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex;
         Live = SqliteConnection.Open(SqliteLibrary.Load(null), PathOf("live"), Flags, vfs: null);
         Live.Execute("PRAGMA page_size=1024; PRAGMA synchronous=OFF; PRAGMA journal_mode=MEMORY");
         Live.Execute(enforcesKeys ? "PRAGMA foreign_keys=ON" : "PRAGMA foreign_keys=OFF");
+        if (isObserved)
+        {
+            _self = GCHandle.Alloc(this);
+            Live.Library.SetAuthorizer(Live.Handle, &Compiled, GCHandle.ToIntPtr(_self));
+            Live.Library.UpdateHook(Live.Handle, &RowChanged, GCHandle.ToIntPtr(_self));
+        }
     }
 
     internal SqliteConnection Live { get; }
+
+    /// <summary>The index of the next log entry.</summary>
+    internal ulong NextEntry => _index + 1;
 
     /// <summary>The script of the latest plan.</summary>
     internal byte[] Script { get; private set; } = [];
@@ -23,6 +44,11 @@ internal sealed class UndoFiles : IDisposable
     public void Dispose()
     {
         Live.Dispose();
+        if (_self.IsAllocated)
+        {
+            _self.Free();
+        }
+
         Directory.Delete(_root, recursive: true);
     }
 
@@ -30,8 +56,14 @@ internal sealed class UndoFiles : IDisposable
     internal void Mistake(Action write, ulong entry = 7)
     {
         Copy($"before{entry}");
+        var history = new WriteHistory(new LogIndex(entry)) { IsCurrent = true };
+        if (_self.IsAllocated)
+        {
+            (_index, _histories[entry]) = (entry - 1, history);
+        }
+
         write();
-        Copy($"after{entry}");
+        history.Follow(Copy($"after{entry}"), library: null, TestContext.Current.CancellationToken);
     }
 
     internal UndoPlan Plan(ulong entry = 7, long bytesMax = long.MaxValue)
@@ -48,6 +80,7 @@ internal sealed class UndoFiles : IDisposable
             )
             {
                 BytesMax = bytesMax,
+                History = _histories.GetValueOrDefault(entry) ?? new(default),
             },
             script,
             TestContext.Current.CancellationToken
@@ -59,6 +92,8 @@ internal sealed class UndoFiles : IDisposable
     /// <summary>Runs SQL in one transaction, as a node does. Returns the error, or null.</summary>
     internal string? TryWrite(ReadOnlySpan<byte> sql)
     {
+        _index++;
+        Observe(history => history.BeginEntry(new LogIndex(_index), SchemaObject.ReadAll(Live)));
         try
         {
             Live.Execute("BEGIN");
@@ -70,6 +105,10 @@ internal sealed class UndoFiles : IDisposable
         {
             Live.Execute(Live.IsAutocommit ? "SELECT 1" : "ROLLBACK");
             return exception.Message;
+        }
+        finally
+        {
+            Observe(history => history.SchemaChanged(SchemaObject.ReadAll(Live)));
         }
     }
 
@@ -103,6 +142,30 @@ internal sealed class UndoFiles : IDisposable
 
         return rows;
     }
+
+    private static UndoFiles Of(nint self) => (UndoFiles)GCHandle.FromIntPtr(self).Target!;
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Compiled(nint self, int action, byte* table, byte* column, byte* database, byte* within)
+    {
+        foreach (WriteHistory history in Of(self)._histories.Values)
+        {
+            history.Compiled((AuthorizerAction)action, SqliteLibrary.Span(table), SqliteLibrary.Span(column));
+        }
+
+        return ResultCode.Ok;
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void RowChanged(nint self, int action, byte* database, byte* table, long rowId)
+    {
+        foreach (WriteHistory history in Of(self)._histories.Values)
+        {
+            history.RowChanged((AuthorizerAction)action, SqliteLibrary.Span(table), rowId);
+        }
+    }
+
+    private void Observe(Action<WriteHistory> report) => _histories.Values.ToList().ForEach(report);
 
     private string PathOf(string name) => Path.Combine(_root, $"{name}.db");
 

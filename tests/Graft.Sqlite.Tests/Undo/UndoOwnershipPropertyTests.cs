@@ -14,24 +14,95 @@ public sealed class UndoOwnershipPropertyTests
 {
     private const string Members = "SELECT u.name||' in '||t.name, m.role FROM m JOIN u ON u.id=m.u JOIN t ON t.id=m.t";
 
-    [Fact]
-    public void No_row_changes_its_owner_or_gets_the_values_of_another_owner()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void No_row_changes_its_owner_or_gets_the_values_of_another_owner(bool isObserved)
     {
-        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(30, 500);
+        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(15, 250);
         int first = UndoPropertyTests.Setting("GRAFT_UNDO_SEED") ?? 1;
 
-        string[] findings = [.. Enumerable.Range(first, count).Select(Run).OfType<string>().Take(4)];
+        string[] findings =
+        [
+            .. Enumerable.Range(first, count).Select(seed => Run(seed, isObserved)).OfType<string>().Take(4),
+        ];
 
         Assert.True(findings.Length == 0, string.Join("\n\n", findings));
     }
 
     [Fact]
+    public void The_log_tells_apart_parents_with_equal_values()
+    {
+        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(15, 250);
+
+        string[] findings =
+        [
+            .. Enumerable
+                .Range(1, count)
+                .Select(static seed => RunWithTwins(seed, isObserved: true))
+                .OfType<string>()
+                .Take(4),
+        ];
+
+        Assert.True(findings.Length == 0, string.Join("\n\n", findings));
+        Assert.Contains(Enumerable.Range(1, 50), static seed => RunWithTwins(seed, isObserved: false) is not null);
+    }
+
+    [Fact]
     public void A_row_of_a_newer_owner_does_not_count_as_already_restored() => Assert.Null(Run(531));
 
-    private static string? Run(int seed)
+    // Users differ only in a flag that later writes change. Each
+    // member row of an original user must be restored exactly if that user still exists.
+    private static string? RunWithTwins(int seed, bool isObserved)
     {
-        using var files = new UndoFiles();
-        var history = new History(new Random(seed), files);
+        var random = new Random(seed);
+        using var files = new UndoFiles(isObserved: isObserved);
+        var log = new StringBuilder();
+        Write(
+            $"CREATE TABLE u(id INTEGER PRIMARY KEY{(random.Next(3) == 0 ? " AUTOINCREMENT" : "")}, kind DEFAULT 0);"
+                + "CREATE TABLE m(u REFERENCES u ON DELETE CASCADE, role); "
+                + "INSERT INTO u(kind) VALUES (0), (0), (0), (0);"
+                + "INSERT INTO m SELECT id, 'old' FROM u"
+        );
+        HashSet<int> originals = [1, 2, 3, 4];
+        bool deletes = random.Next(2) == 0;
+        files.Mistake(() => Write(deletes ? "DELETE FROM m" : "UPDATE m SET role='new'"));
+        for (int count = random.Next(8); count > 0; count--)
+        {
+            (int id, int operation) = (random.Next(1, 5), random.Next(6));
+            Write(
+                operation switch
+                {
+                    0 => $"DELETE FROM u WHERE id>={id}",
+                    1 => $"REPLACE INTO u(id) VALUES ({id})",
+                    2 or 3 => "INSERT INTO u DEFAULT VALUES; INSERT INTO m VALUES (last_insert_rowid(), 'new')",
+                    _ => $"UPDATE u SET kind=kind+1 WHERE id>={id}",
+                }
+            );
+            originals.RemoveWhere(each => operation == 0 ? each >= id : operation == 1 && each == id);
+        }
+
+        UndoPlan plan = files.Plan();
+        string? error = files.TryWrite(files.Script);
+        string owners = string.Join(
+            ' ',
+            files.Query("SELECT u FROM m WHERE role='old' ORDER BY u").Select(static r => r[0])
+        );
+        return error is null && owners == string.Join(' ', originals.Order()) && plan.SkippedRows == 4 - originals.Count
+            ? null
+            : $"seed {seed}: restored [{owners}], skipped {plan.SkippedRows} {error}\n{log}";
+
+        void Write(string sql)
+        {
+            log.Append(sql).Append(";\n");
+            Assert.Null(files.TryWrite(Encoding.UTF8.GetBytes(sql)));
+        }
+    }
+
+    private static string? Run(int seed, bool isObserved = false)
+    {
+        using var files = new UndoFiles(isObserved: isObserved);
+        var history = new History(new Random(seed), files, isObserved);
         try
         {
             history.Run();
@@ -43,7 +114,7 @@ public sealed class UndoOwnershipPropertyTests
         }
     }
 
-    private sealed class History(Random random, UndoFiles files)
+    private sealed class History(Random random, UndoFiles files, bool isObserved)
     {
         private int _names;
         private bool _onlyInserts;
@@ -71,7 +142,7 @@ public sealed class UndoOwnershipPropertyTests
             for (int count = random.Next(1, 3); mistakes.Count < count; )
             {
                 Dictionary<string, string> before = Read();
-                ulong entry = (ulong)mistakes.Count + 1;
+                ulong entry = files.NextEntry;
                 Log.Append("-- mistake\n");
                 files.Mistake(() => Write(Mistake()), entry);
                 mistakes.Push((entry, before, Read()));
@@ -130,8 +201,8 @@ public sealed class UndoOwnershipPropertyTests
                 1 => $"DELETE FROM m WHERE {Pick("1", "role=1", "u=3")}",
                 2 or 3 => $"UPDATE m SET role={random.Next(2)}",
 
-                // Replacing a single row that has no children can't be told from updating it.
-                _ when files.Query($"SELECT 1 FROM {table}").Count < 2 => "SELECT 1",
+                // Without the log, replacing a single row that has no children can't be told from updating it.
+                _ when !isObserved && files.Query($"SELECT 1 FROM {table}").Count < 2 => "SELECT 1",
                 _ => $"DELETE FROM {table}; {Add(table)}",
             };
         }

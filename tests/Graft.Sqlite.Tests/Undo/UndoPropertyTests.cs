@@ -10,13 +10,18 @@ namespace Graft.Sqlite.Tests;
 /// </summary>
 public sealed class UndoPropertyTests
 {
-    [Fact]
-    public void An_undo_does_what_its_plan_shows_and_keeps_every_later_write()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_undo_does_what_its_plan_shows_and_keeps_every_later_write(bool isObserved)
     {
-        int count = Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(50, 800);
+        int count = Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(25, 400);
         int first = Setting("GRAFT_UNDO_SEED") ?? 1;
 
-        string[] findings = [.. Enumerable.Range(first, count).Select(Run).OfType<string>().Take(3)];
+        string[] findings =
+        [
+            .. Enumerable.Range(first, count).Select(seed => Run(seed, isObserved)).OfType<string>().Take(3),
+        ];
 
         Assert.True(findings.Length == 0, string.Join("\n\n", findings));
     }
@@ -38,11 +43,11 @@ public sealed class UndoPropertyTests
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
     // Returns the finding, with the SQL that reproduces it.
-    private static string? Run(int seed)
+    private static string? Run(int seed, bool isObserved = false)
     {
         var random = new Random(seed);
         bool enforcesKeys = random.Next(5) > 0;
-        using var files = new UndoFiles(enforcesKeys);
+        using var files = new UndoFiles(enforcesKeys, isObserved);
         var workload = new UndoWorkload(random, files, enforcesKeys);
         try
         {

@@ -13,7 +13,8 @@ import { count, plural } from '../core/format.js';
  *   skipped: number, renumbered: number, recreated: boolean, omission: string | null, side_table: string | null,
  *   samples: string[], reasons: string[], new_rowids: string[], suspended_triggers: string[],
  *   maintained_tables: string[] }} TablePlan
- * @typedef {Write & { tables: TablePlan[], changes: boolean, complete: boolean, command: string }} Plan
+ * @typedef {Write & { tables: TablePlan[], assumptions?: string[], changes: boolean, complete: boolean,
+ *   command: string }} Plan
  */
 
 const periods = [
@@ -164,6 +165,7 @@ export function showPlan(plan) {
     h('h3', `Undo of entry ${count(plan.entry)}`),
     h('p', h('code', plan.statement)),
     plan.tables.map(each => [h('h4', each.name), h('ul', effectsOn(each))]),
+    (plan.assumptions ?? []).map(each => h('p', `Assumption: ${each}.`)),
     !plan.complete && notice('warning', 'The undo cannot restore everything that this write changed.'),
     plan.changes
       ? [h('p', 'To undo the write, run this command. It asks for confirmation:'), command(plan.command)]

@@ -1,0 +1,62 @@
+using Graft.Consensus;
+using Graft.Sqlite;
+
+namespace Graft.Archive;
+
+/// <summary>
+/// Continues the replay of an undo past its write, to observe the entries up to the current database.
+/// </summary>
+/// <param name="replay">A replay that has applied the write, and that reports to <paramref name="history"/>.</param>
+/// <param name="history">The evidence for the undo.</param>
+/// <param name="time">The clock.</param>
+internal sealed class HistoryReplay(GroupReplay replay, WriteHistory history, TimeProvider time)
+{
+    /// <summary>The number of recent log entries in which callers look for the last write.</summary>
+    internal const int RecentEntries = 20;
+
+    // A leader uploads its log about once per second.
+    private const int PollsMax = 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private bool _hasFailed;
+
+    /// <summary>Replays as much as the archive allows, and sets <see cref="WriteHistory.IsCurrent"/>.</summary>
+    /// <param name="lastWrite">An entry after which the copy of the current database contains no write.</param>
+    /// <param name="waits">Whether to wait a few seconds for entries that aren't archived yet.</param>
+    /// <param name="cancellation">Cancels the replay.</param>
+    /// <returns>Whether the entry was reached.</returns>
+    internal async Task<bool> CatchUpAsync(LogIndex lastWrite, bool waits, CancellationToken cancellation)
+    {
+        try
+        {
+            for (
+                int poll = 0;
+                !_hasFailed && replay.Applied.Index < lastWrite && poll <= (waits ? PollsMax : 0);
+                poll++
+            )
+            {
+                if (poll > 0)
+                {
+                    await Task.Delay(PollInterval, time, cancellation);
+                }
+
+                await replay.AdvanceAsync(lastWrite, cancellation);
+            }
+        }
+        catch (Exception exception)
+            when (exception
+                    is ArchiveException
+                        or RestorePointUnavailableException
+                        or LibraryMismatchException
+                        or ApplyHaltedException
+                        or InvalidDataException
+            )
+        {
+            // The undo needs only the write itself. Its plan reports that evidence is missing.
+            _hasFailed = true;
+        }
+
+        return history.IsCurrent = !_hasFailed && replay.Applied.Index >= lastWrite;
+    }
+}

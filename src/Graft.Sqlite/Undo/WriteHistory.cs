@@ -1,0 +1,184 @@
+using System.Text;
+using Graft.Consensus;
+
+namespace Graft.Sqlite;
+
+/// <summary>Collects evidence about the identity of rows, tables and columns while a replay applies the log.</summary>
+/// <remarks>
+/// The update hook reports every row that is inserted into a rowid table, but not every deleted row, and only the new
+/// rowid of an updated row (https://sqlite.org/c3ref/update_hook.html). So a row counts as replaced if its rowid was
+/// inserted, and the authorizer shows whether a statement can have deleted rows or changed their keys.
+/// </remarks>
+/// <param name="write">The write to undo. It must be the only entry in its batch.</param>
+internal sealed class WriteHistory(LogIndex write) : IWriterObserver
+{
+    private readonly Dictionary<byte[], TableHistory> _ofWrite = new(NameComparer.Folding);
+    private readonly Dictionary<byte[], TableHistory> _later = new(NameComparer.Folding);
+    private readonly HashSet<ulong> _undos = [];
+    private Dictionary<byte[], TableHistory>? _current;
+    private LogIndex _entry;
+    private int _rowIds;
+    private bool _hasGap;
+
+    /// <summary>The most rowids to keep in memory.</summary>
+    internal int RowIdsMax { get; init; } = 2 * UndoRequest.ScriptRowsMax;
+
+    /// <summary>Whether the replay has reached the state of the current database. Set by the replay's owner.</summary>
+    internal bool IsCurrent { get; set; }
+
+    /// <summary>Whether every entry from the write up to the current database was observed.</summary>
+    internal bool IsComplete => IsCurrent && !_hasGap;
+
+    /// <summary>Whether the write or a later entry replaced the whole database.</summary>
+    internal bool IsLoaded { get; private set; }
+
+    /// <summary>Whether <c>VACUUM</c> has run, which may change rowids that aren't an INTEGER PRIMARY KEY.</summary>
+    internal bool IsVacuumed { get; private set; }
+
+    public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema)
+    {
+        Dictionary<byte[], TableHistory>? previous = _current;
+        _entry = index;
+        _current =
+            index < write ? null
+            : index == write ? _ofWrite
+            : _later;
+        if (index == write && _ofWrite.Count == 0)
+        {
+            foreach (SchemaObject table in schema.Where(IsTable))
+            {
+                _ofWrite[table.Name] = new TableHistory(table.Sql);
+            }
+        }
+
+        return _current != previous;
+    }
+
+    public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
+    {
+        if (action == AuthorizerAction.Insert && _current == _later && Ascii.Equals(table, UndoJournal.Table))
+        {
+            _undos.Add(_entry.Value);
+        }
+
+        // SQLite also authorizes DROP TABLE as a DELETE (sqlite3DropTable in build.c).
+        if (
+            action is AuthorizerAction.Insert or AuthorizerAction.Update or AuthorizerAction.Delete
+            && Find(table) is { } history
+        )
+        {
+            history.IsWritten = true;
+            history.HasDeletes |= action == AuthorizerAction.Delete;
+            if (action == AuthorizerAction.Update)
+            {
+                history.RecordAssignment(column);
+            }
+        }
+    }
+
+    public void RowChanged(AuthorizerAction action, ReadOnlySpan<byte> table, long rowId)
+    {
+        if (action == AuthorizerAction.Delete || Find(table) is not { } history || rowId > history.RowIdMax)
+        {
+            return;
+        }
+
+        // An undo puts back the row that had the rowid. The journal lists the exceptions.
+        bool isInsert = action == AuthorizerAction.Insert;
+        if (isInsert ? _undos.Contains(_entry.Value) : !history.AssignsRowId)
+        {
+            return;
+        }
+
+        if (_rowIds >= RowIdsMax)
+        {
+            history.IsTruncated = true;
+        }
+        else if (isInsert ? history.Inserted.TryAdd(rowId, _entry.Value) : history.Updated.Add(rowId))
+        {
+            _rowIds++;
+        }
+    }
+
+    public void SchemaChanged(IReadOnlyList<SchemaObject> schema)
+    {
+        if (_current is null)
+        {
+            return;
+        }
+
+        var tables = schema.Where(IsTable).ToDictionary(static t => t.Name, static t => t.Sql, NameComparer.Folding);
+        foreach ((byte[] name, TableHistory history) in _current)
+        {
+            history.RecordDefinition(tables.GetValueOrDefault(name), _entry.Value);
+        }
+    }
+
+    public void Loaded() => IsLoaded |= _current is not null;
+
+    public void Vacuumed() => IsVacuumed |= _current is not null;
+
+    /// <summary>Records that the replay starts, or starts over, from a snapshot that ends with this entry.</summary>
+    internal void StartAfter(LogIndex snapshot)
+    {
+        _hasGap |= snapshot >= write && snapshot > _entry;
+        _current = null;
+    }
+
+    /// <summary>
+    /// Chooses what to observe in later entries: the tables of the write and their parents, up to the highest rowid
+    /// that each has now. Call this once the write is applied.
+    /// </summary>
+    /// <param name="after">The path of the database immediately after the write.</param>
+    /// <param name="library">The SQLite library, as in <see cref="SqliteOptions.Library"/>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="QueryFailedException">The file can't be read.</exception>
+    internal void Follow(string after, string? library, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using SqliteConnection connection = UndoDatabase.Open(SqliteLibrary.Load(library), after);
+            var database = new UndoDatabase(connection, long.MaxValue, cancellationToken);
+            var names = new Queue<byte[]>(_ofWrite.Where(static t => t.Value.IsWritten).Select(static t => t.Key));
+            while (names.TryDequeue(out byte[]? name))
+            {
+                string raw = Encoding.Latin1.GetString(name);
+                if (_later.ContainsKey(name) || TableVersion.Read(database, UndoDatabase.Current, raw) is not { } table)
+                {
+                    continue;
+                }
+
+                _later[name] = new TableHistory(Encoding.Latin1.GetBytes(table.Sql))
+                {
+                    RowId = table.RowId,
+                    RowIdMax = database.Integer($"SELECT max({table.RowId ?? "NULL"}) FROM {table.From}") ?? 0,
+                };
+                foreach (string[] key in database.Texts($"PRAGMA foreign_key_list({TableShape.Quoted(raw)})"))
+                {
+                    names.Enqueue(Encoding.Latin1.GetBytes(key[2]));
+                }
+            }
+        }
+        catch (SqliteException exception)
+        {
+            throw new QueryFailedException(exception);
+        }
+    }
+
+    /// <summary>Returns what the write did to a table; null if that wasn't observed.</summary>
+    internal TableHistory? OfWrite(string table) => _ofWrite.GetValueOrDefault(Encoding.Latin1.GetBytes(table));
+
+    /// <summary>Returns what later entries did to a table; null if that wasn't observed.</summary>
+    internal TableHistory? Later(string table) => _later.GetValueOrDefault(Encoding.Latin1.GetBytes(table));
+
+    /// <summary>Whether a later entry is the script of an undo.</summary>
+    internal bool IsUndo(ulong entry) => _undos.Contains(entry);
+
+    private static bool IsTable(SchemaObject each) => each.RootPage > 0 && each.Type.AsSpan().SequenceEqual("table"u8);
+
+    private TableHistory? Find(ReadOnlySpan<byte> table) =>
+        _current is not null
+        && _current.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(table, out TableHistory? history)
+            ? history
+            : null;
+}
