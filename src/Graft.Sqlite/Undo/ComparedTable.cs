@@ -113,7 +113,10 @@ internal sealed class ComparedTable
     /// </summary>
     internal string Resembles(Dictionary<string, string> values)
     {
-        List<string> conditions = [Matches(values.Where(static p => p.Value.Length <= BriefLengthMax).ToDictionary())];
+        List<string> conditions =
+        [
+            Matches(values.Where(static p => p.Value.Length <= BriefLengthMax).ToDictionary(StringComparer.Ordinal)),
+        ];
         foreach ((string column, string value) in values)
         {
             if (value.Length > BriefLengthMax && Now!.Stored.Contains(column))
@@ -155,7 +158,7 @@ internal sealed class ComparedTable
     internal bool IsReserved(long rowId) =>
         IsInSequence(rowId)
         && Now!.SchemaRow == After!.SchemaRow
-        && Now.Stored.Take(After.Stored.Count).SequenceEqual(After.Stored);
+        && Now.Stored.Take(After.Stored.Count).SequenceEqual(After.Stored, StringComparer.Ordinal);
 
     /// <summary>Returns the rows that the write may have moved to another key, where they still are.</summary>
     internal UndoRow[] FindRekeyedRows()
@@ -173,7 +176,13 @@ internal sealed class ComparedTable
 
         // A write can also move a row by deleting it and inserting a copy.
         // With overlapping keys, as in SET id=id-1, most of the moved rows look updated.
-        string[] columns = [.. Before.Stored.Except(Identity).Intersect(After!.Stored).Take(200)];
+        string[] columns =
+        [
+            .. Before
+                .Stored.Except(Identity, StringComparer.Ordinal)
+                .Intersect(After!.Stored, StringComparer.Ordinal)
+                .Take(200),
+        ];
         return Twins("1").Length == 0 ? [] : Twins(Same(Before, "b", After, "a"));
 
         bool HasMovedRows() =>

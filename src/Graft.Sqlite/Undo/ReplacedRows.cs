@@ -39,13 +39,14 @@ internal sealed class ReplacedRows(
         }
 
         HashSet<string> withDeletedChildren = [.. references.SelectMany(key => ParentsOfDeletedRows(key, table))];
-        string[] others = [.. table.Before.Stored.Except(table.Identity)];
+        string[] others = [.. table.Before.Stored.Except(table.Identity, StringComparer.Ordinal)];
 
         // A foreign key action such as SET NULL changes only references.
         string[] data =
         [
             .. others.Except(
-                keys.Where(key => key.Child == RawText.Key(table.Name)).SelectMany(static key => key.From)
+                keys.Where(key => key.Child == RawText.Key(table.Name)).SelectMany(static key => key.From),
+                StringComparer.Ordinal
             ),
         ];
         bool isResized = table.Plan.Added > 0;
@@ -66,7 +67,8 @@ internal sealed class ReplacedRows(
 
             // A reloaded table can end with rows that look unchanged, so some evidence counts below those too.
             bool? hasOtherName = table.HasOtherName(key);
-            bool isAllNew = (others.Length > 1 || hasDeletes) && !others.Except(row.Changed).Any();
+            bool isAllNew =
+                (others.Length > 1 || hasDeletes) && !others.Except(row.Changed, StringComparer.Ordinal).Any();
             bool hasLostChildren = withDeletedChildren.Contains(key[0]);
             row.MayBeReplaced =
                 mayBeExchanged

@@ -151,7 +151,7 @@ internal sealed class RowOwnership(
                 continue;
             }
 
-            if (!row.Changed.Intersect(table.Columns).Any())
+            if (!row.Changed.Intersect(table.Columns, StringComparer.Ordinal).Any())
             {
                 row.Skip("the changed columns no longer exist");
             }
@@ -227,7 +227,7 @@ internal sealed class RowOwnership(
             return;
         }
 
-        bool isInKey = key.From.Intersect(child.Before.Key).Any();
+        bool isInKey = key.From.Intersect(child.Before.Key, StringComparer.Ordinal).Any();
         bool hasReplacements = table.Rows.Values.Any(static row => row.MayBeReplaced);
         var parents = new Dictionary<string, Parent>(StringComparer.Ordinal);
         foreach (
@@ -343,7 +343,7 @@ internal sealed class RowOwnership(
         foreach (UndoForeignKey outer in _keys.Where(outer => outer.Child == key.Parent).Except(path))
         {
             if (
-                outer.From.Intersect(key.To).Any()
+                outer.From.Intersect(key.To, StringComparer.Ordinal).Any()
                 && outer.From.All(table.Before.Has)
                 && ValuesOf(outer, table, identity) is { } values
             )

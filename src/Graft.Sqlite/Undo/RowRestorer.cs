@@ -98,7 +98,12 @@ internal sealed class RowRestorer(
     private void Displace(UndoRow row)
     {
         ComparedTable table = row.Table;
-        string[] columns = [.. row.Changed.Intersect(table.Columns).Except(table.Identity)];
+        string[] columns =
+        [
+            .. row
+                .Changed.Intersect(table.Columns, StringComparer.Ordinal)
+                .Except(table.Identity, StringComparer.Ordinal),
+        ];
         if (columns.Length == 0)
         {
             return;
@@ -118,7 +123,7 @@ internal sealed class RowRestorer(
         string? error = _errors.GetValueOrDefault(row);
 
         // Only some of the changed columns may be unique, and the others may accept no placeholder.
-        string[] unique = [.. columns.Intersect(table.Now!.Unique)];
+        string[] unique = [.. columns.Intersect(table.Now!.Unique, StringComparer.Ordinal)];
         foreach (string[] targets in unique.Length > 0 ? [columns, unique] : (string[][])[columns])
         {
             foreach (Func<string, string> placeholder in placeholders)

@@ -122,7 +122,7 @@ internal sealed class SchemaChanges(UndoDatabase database)
     /// <summary>Skips the rows that no longer fit into their table.</summary>
     internal static void SkipUnfitRows(ComparedTable table)
     {
-        string[] missing = [.. table.Before.Stored.Except(table.Columns)];
+        string[] missing = [.. table.Before.Stored.Except(table.Columns, StringComparer.Ordinal)];
         string? reason =
             table.Now is null ? "the table was dropped or renamed later"
             : !table.IsComparable ? "the table's primary key has changed"
@@ -214,11 +214,14 @@ internal sealed class SchemaChanges(UndoDatabase database)
         (List<string> before, List<string> now) = (table.Before.Stored, table.Now!.Stored);
         return
         [
-            .. from column in table.Columns.Except(table.Identity)
+            .. from column in table.Columns.Except(table.Identity, StringComparer.Ordinal)
             let earlier = before.Take(before.IndexOf(column))
             where
                 table.Evidence.IsLost(column)
-                || (now.Take(now.IndexOf(column)).Except(earlier).Any() && !table.HasKeptValues(column))
+                || (
+                    now.Take(now.IndexOf(column)).Except(earlier, StringComparer.Ordinal).Any()
+                    && !table.HasKeptValues(column)
+                )
             select column,
         ];
     }
@@ -264,7 +267,7 @@ internal sealed class SchemaChanges(UndoDatabase database)
             .Select(static row => row[0])
             .FirstOrDefault(name =>
                 TableVersion.Read(database, After, name) is { } other
-                && other.Stored.SequenceEqual(columns)
+                && other.Stored.SequenceEqual(columns, StringComparer.Ordinal)
                 && !database.IsTrue(
                     $"EXISTS (SELECT {string.Join(',', columns)} FROM {Before}.{table.Quoted} "
                         + $"EXCEPT SELECT {string.Join(',', columns)} FROM {other.From})"

@@ -62,7 +62,9 @@ internal sealed class TriggerSuspension
         // The restored row itself already has the values that its triggers once wrote.
         HashSet<string> stale =
         [
-            .. table.SelectMany(static row => TriggerText.TargetsOf(row[2])).Except([.. _virtualTables, table.Key]),
+            .. table
+                .SelectMany(static row => TriggerText.TargetsOf(row[2]))
+                .Except([.. _virtualTables, table.Key], StringComparer.Ordinal),
         ];
         if (stale.Count > 0)
         {

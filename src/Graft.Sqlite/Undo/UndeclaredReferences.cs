@@ -17,7 +17,7 @@ internal sealed class UndeclaredReferences(UndoDatabase database, List<UndoForei
         {
             IEnumerable<string> declared = keys.Where(key => key.Child == RawText.Key(child.Name))
                 .SelectMany(static key => key.From);
-            foreach (string column in child.Columns.Except(declared))
+            foreach (string column in child.Columns.Except(declared, StringComparer.Ordinal))
             {
                 if (
                     column != child.Before.RowId

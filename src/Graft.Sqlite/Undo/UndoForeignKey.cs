@@ -24,7 +24,12 @@ internal sealed record UndoForeignKey(string Child, string[] From, string Parent
             foreach (string child in database.Texts(tables).Select(static row => RawText.Key(row[0])))
             {
                 string list = $"PRAGMA {schema}.foreign_key_list({TableShape.Quoted(child)})";
-                foreach (string[][] parts in database.Texts(list).GroupBy(p => p[0]).Select(g => g.ToArray()))
+                foreach (
+                    string[][] parts in database
+                        .Texts(list)
+                        .GroupBy(p => p[0], StringComparer.Ordinal)
+                        .Select(g => g.ToArray())
+                )
                 {
                     // Without a column list, a foreign key refers to the primary key.
                     string parent = RawText.Key(parts[0][2]);

@@ -56,7 +56,9 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
             }
 
             differences.AddRange(
-                planned.Keys.Except(table.NewRowIds.Keys).Select(row => (table.Name, $"{row} kept its rowid"))
+                planned
+                    .Keys.Except(table.NewRowIds.Keys, StringComparer.Ordinal)
+                    .Select(row => (table.Name, $"{row} kept its rowid"))
             );
         }
 

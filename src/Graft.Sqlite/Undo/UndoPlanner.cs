@@ -267,7 +267,10 @@ internal sealed class UndoPlanner
         foreach (UndoRow row in table.Restored.Take(SamplesMax))
         {
             Dictionary<string, string> values = table.Read(table.Before, row.Key)!;
-            IEnumerable<string> columns = table.Columns.Except(table.Identity.Skip(table.Before.Key.Length));
+            IEnumerable<string> columns = table.Columns.Except(
+                table.Identity.Skip(table.Before.Key.Length),
+                StringComparer.Ordinal
+            );
             string text = RawText.Readable(
                 string.Join(", ", columns.Select(c => $"{table.Before.NameOf(c)}={values[c]}"))
             );

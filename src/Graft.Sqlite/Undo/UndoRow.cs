@@ -1,18 +1,5 @@
 namespace Graft.Sqlite;
 
-/// <summary>What an undo does with a row.</summary>
-internal enum UndoAction
-{
-    Restore,
-
-    /// <summary>The row already has its old values.</summary>
-    Present,
-
-    /// <summary>An earlier undo of the same write restored the row.</summary>
-    RestoredEarlier,
-    Skip,
-}
-
 /// <summary>A row that the write deleted or changed. To save memory, its values are read when needed.</summary>
 /// <param name="table">The row's table.</param>
 /// <param name="key">The literals of <see cref="ComparedTable.Identity"/> before the write.</param>
@@ -71,7 +58,7 @@ internal sealed class UndoRow(ComparedTable table, string[] key, bool isDeleted)
     internal string[] Preconditions { get; set; } = [];
 
     /// <summary>Whether the write deleted the row or changed one of the columns.</summary>
-    internal bool Changes(string[] columns) => isDeleted || Changed.Intersect(columns).Any();
+    internal bool Changes(string[] columns) => isDeleted || Changed.Intersect(columns, StringComparer.Ordinal).Any();
 
     /// <summary>Adds a precondition, and skips the row if the condition is false already.</summary>
     internal void Demand(string condition, bool isTrue, string reason)

@@ -30,8 +30,8 @@ public sealed class LimitTests : IAsyncLifetime
         Assert.Equal(
             """200 {"results":[{"columns":["a"],"types":["integer"],"values":[[1]]},{"error":"the query """
                 + """timed out after 0.2 s; narrow the query, or raise the timeout"},"""
-                + """{"error":"this wasn't run: a query in front of it has reached a limit that ends the """
-                + """request"}],"error":"the query timed out after 0.2 s; """
+                + """{"error":"the query was not run because an earlier query in the request """
+                + """exceeded a limit"}],"error":"the query timed out after 0.2 s; """
                 + """narrow the query, or raise the timeout"}""",
             answer
         );
