@@ -1,5 +1,3 @@
-using Graft.Storage;
-
 namespace Graft.Sqlite;
 
 /// <content>Flushes the database, and reacts to a full disk, failed flushes and corruption.</content>

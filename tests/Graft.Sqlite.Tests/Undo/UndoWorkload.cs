@@ -190,9 +190,18 @@ internal sealed class UndoWorkload
                     CultureInfo.InvariantCulture,
                     $"CREATE VIRTUAL TABLE f{number} USING fts5(code,content={quoted},content_rowid=id);"
                 )
-                .Append($"CREATE TRIGGER fi{number} AFTER INSERT ON {quoted} BEGIN {add} END;")
-                .Append($"CREATE TRIGGER fd{number} AFTER DELETE ON {quoted} BEGIN {remove} END;")
-                .Append($"CREATE TRIGGER fu{number} AFTER UPDATE OF code ON {quoted} BEGIN {remove}{add} END;");
+                .Append(
+                    CultureInfo.InvariantCulture,
+                    $"CREATE TRIGGER fi{number} AFTER INSERT ON {quoted} BEGIN {add} END;"
+                )
+                .Append(
+                    CultureInfo.InvariantCulture,
+                    $"CREATE TRIGGER fd{number} AFTER DELETE ON {quoted} BEGIN {remove} END;"
+                )
+                .Append(
+                    CultureInfo.InvariantCulture,
+                    $"CREATE TRIGGER fu{number} AFTER UPDATE OF code ON {quoted} BEGIN {remove}{add} END;"
+                );
         }
 
         return sql.ToString();
