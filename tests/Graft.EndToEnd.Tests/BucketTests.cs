@@ -74,7 +74,7 @@ public sealed class BucketTests : IAsyncDisposable
 
         _environment.Remove("AWS_ACCESS_KEY_ID");
         using BucketStore missing = await OpenAsync("acme");
-        await FailAsync(missing, ArchiveError.Refused, "Set AWS_ACCESS_KEY_ID");
+        await FailAsync(missing, ArchiveError.Refused, "Set the environment variables AWS_ACCESS_KEY_ID");
     }
 
     [Fact]

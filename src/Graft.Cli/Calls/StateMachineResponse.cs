@@ -22,7 +22,7 @@ internal static class StateMachineResponse
         OfProgram(answer) is null
             ? SqlWire.DecodeAnswer(answer)
             : throw new FailureException(
-                new Failure(FailureCode.Refused, "this cluster's state machine is an external program, not SQLite")
+                new Failure(FailureCode.Refused, "the state machine is an external program, not SQLite")
                 {
                     Facts = ["use graft command or graft query, which pass their input to the program"],
                     Outcome = Outcome.NotApplied,

@@ -39,8 +39,8 @@ internal static class RestoreVerb
                 "tokens and members are kept. Stop all applications that write first, because",
                 "writes made before the restore completes are lost.",
                 "For an archive, the default is the latest restore point. Use --before or --at to",
-                "choose another. If that point can't be restored exactly, the command fails unless",
-                "you add --allow-older.",
+                "choose another. If that point can't be restored exactly, the command fails",
+                "unless you add --allow-older.",
             ],
         };
         archive.AddTo(verb);
