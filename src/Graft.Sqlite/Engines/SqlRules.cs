@@ -415,7 +415,7 @@ internal sealed record SqlRules
     /// <summary>
     /// After a request has attempted a schema change, each rollback within that request reloads the planner's row
     /// estimates. In rule sets 1 to 3, the query plans after a failed schema change can depend on earlier entries of
-    /// the batch.
+    /// the batch, so nodes apply such a request in a transaction of its own.
     /// </summary>
     public bool ResetsEstimatesOnRollback { get; init; }
 

@@ -105,6 +105,25 @@ public sealed class BatchTests
         Assert.Equal(steps[0], steps[1]);
     }
 
+    [Theory]
+    [InlineData("alter table t rename column y to z; SELECT 1", true)]
+    [InlineData("SELECT 1; CREATE UNIQUE INDEX duplicate ON t(x)", true)]
+    [InlineData("INSERT INTO pages VALUES ('index')", false)]
+    public async Task Under_released_rules_a_change_of_row_estimates_never_shares_a_batch(
+        string sql,
+        bool changesEstimates
+    )
+    {
+        foreach (SqlRules rules in SqlRules.All)
+        {
+            await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+
+            bool standsAlone = database.Machine.StandsAlone(SqlWire.Encode(TestDatabase.Request(sql)));
+
+            Assert.Equal(changesEstimates && rules.Number < 4, standsAlone);
+        }
+    }
+
     [Fact]
     public async Task TriggersCountWhatTheirStatementsHaveChangedAsync()
     {
