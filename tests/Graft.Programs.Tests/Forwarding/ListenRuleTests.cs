@@ -30,7 +30,7 @@ public sealed class ListenRuleTests
     [InlineData(":8000=0", "a number from 1 to 65535")]
     [InlineData(":65536=1", "a number from 0 to 65535")]
     [InlineData(":-1=1", "a number from 0 to 65535")]
-    [InlineData(":8000=8001=9", "a number from 1 to 65535")]
+    [InlineData(":8000=8001=9", "a number from 0 to 65535")]
     [InlineData("example.com:80=3000", "an IP address of this machine")]
     [InlineData("::1:80=3000", "an IP address of this machine")]
     [InlineData("[127.0.0.1]:80=3000", "an IP address of this machine")]
