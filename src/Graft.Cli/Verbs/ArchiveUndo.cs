@@ -16,6 +16,9 @@ internal static class ArchiveUndo
     // Retries are needed because other clients can write between the comparison and the upload.
     private const int AttemptsMax = 10;
 
+    // A parent that only the log identifies is guarded by its current values, so a busy one fails every such attempt.
+    private const int AttemptsWithProofMax = 5;
+
     // Truncate the statement, so that the user can still see the rows when confirming.
     private const int StatementLength = 300;
 
@@ -98,6 +101,7 @@ internal static class ArchiveUndo
                     cancellation
                 );
                 await CatchUpAsync(waits: isArchiving);
+                history.IsCurrent &= attempt <= AttemptsWithProofMax;
                 UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
                 if (run.Typed.GetValue(dryRun) || !plan.HasChanges)
@@ -149,6 +153,12 @@ internal static class ArchiveUndo
             // A backup reports only a lower bound of its index. A read after the backup gives an upper bound.
             async Task CatchUpAsync(bool waits)
             {
+                // The log of another cluster doesn't lead to the current database, whatever its indexes are.
+                if (source.Cluster != connection.Client.Cluster)
+                {
+                    return;
+                }
+
                 ulong applied = await Backup.IndexAsync(run, connection, isStale: false, cancellation);
                 LogIndex last = await log.FindLastWriteAsync(applied, cancellation);
                 await ArchiveFailure.CatchAsync(archive, () => later.CatchUpAsync(last, waits, cancellation));
@@ -280,7 +290,12 @@ internal static class ArchiveUndo
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("before.db"), cancellation);
         await replay.GoToAsync(RestorePoint.After(entryIndex), cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("after.db"), cancellation);
-        replay.History!.Follow(scratch.PathOf("after.db"), run.SqliteLibrary, cancellation);
+        replay.History!.Follow(
+            scratch.PathOf("before.db"),
+            scratch.PathOf("after.db"),
+            run.SqliteLibrary,
+            cancellation
+        );
         return replay.Read is { } entry && FoundWrite.Of(entry) is { } write
             ? write
             : throw new FailureException(

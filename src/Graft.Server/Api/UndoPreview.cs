@@ -122,7 +122,12 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
             History = history,
         };
         MatchedWrite write = await ReplayAsync(replay, scratch, cancellation);
-        history.Follow(scratch.PathOf("after.db"), cluster.Options.SqliteLibrary, cancellation);
+        history.Follow(
+            scratch.PathOf("before.db"),
+            scratch.PathOf("after.db"),
+            cluster.Options.SqliteLibrary,
+            cancellation
+        );
         var request = new UndoRequest(
             write.Index,
             write.Time,

@@ -244,6 +244,17 @@ internal sealed class ComparedTable
             foreach (string[] key in _database.Literals(query).TakeWhile(_ => Rows.Count <= rowsMax))
             {
                 bool isReplaced = !isDeleted && Evidence.IsReplacedByWrite(key) && HasOtherName(key) != false;
+                if (!isDeleted && !isReplaced && Evidence.IsInsertedByWrite(key))
+                {
+                    isReplaced = Before.IsKeyedByRowId && HasOtherName(key) == true;
+                    if (!isReplaced)
+                    {
+                        Assumptions.Add(
+                            $"a row of {Name} that the write inserted again with the same key is the same row"
+                        );
+                    }
+                }
+
                 Rows.Add(
                     _database.Retain(NameOf(key)),
                     new UndoRow(this, key, isDeleted || isReplaced) { MayBeReplaced = isReplaced }

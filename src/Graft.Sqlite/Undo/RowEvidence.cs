@@ -37,12 +37,38 @@ internal sealed class RowEvidence(UndoDatabase database, ComparedTable table, Wr
 
     /// <summary>Whether the write deleted the row with this rowid, and inserted one that got the rowid.</summary>
     /// <remarks>
-    /// Without a delete, SQLite assigns no rowid twice, so a REPLACE that names the rowid is an update.
+    /// The authorizer reports a REPLACE only as an insert, so only <see cref="IsInsertedByWrite"/> detects it.
     /// </remarks>
     internal bool IsReplacedByWrite(string[] key) =>
         table.Before.IsKeyedByRowId
         && _write is not null
         && (_write.Creations.Count > 0 || (_write.HasDeletes && _write.Inserted.ContainsKey(IntegerOf(key[0])!.Value)));
+
+    /// <summary>Whether the write inserted the row that had this key afterwards.</summary>
+    internal bool IsInsertedByWrite(string[] key) =>
+        _write is { Inserted.Count: > 0 }
+        && RowIdIn(table.After!, key) is { } rowId
+        && _write.Inserted.ContainsKey(rowId);
+
+    /// <summary>
+    /// Whether a later write may have stored the same values in a changed row again. Adds an assumption to the plan if
+    /// the log doesn't show which rows were updated.
+    /// </summary>
+    internal bool IsRewritten(UndoRow row)
+    {
+        if (_later is null || !_later.Assigns(row.Changed))
+        {
+            return false;
+        }
+
+        long? rowId = history.IsVacuumed && table.Before.HasHiddenRowId ? null : RowIdIn(table.After!, row.Key);
+        if (rowId is null || _later.IsTruncated)
+        {
+            table.Assumptions.Add($"no later write stored the same values again in {table.Name}");
+        }
+
+        return rowId is { } known && _later.Rewrites.GetValueOrDefault(known).Count > 0;
+    }
 
     /// <summary>Whether the write may have updated the row that had this key afterwards.</summary>
     internal bool MayBeUpdatedByWrite(string[] key) =>

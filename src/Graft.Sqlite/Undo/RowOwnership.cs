@@ -176,6 +176,10 @@ internal sealed class RowOwnership(
 
                 row.Skip("it was modified by a later write");
             }
+            else if (table.Evidence.IsRewritten(row))
+            {
+                row.Skip("it was modified by a later write");
+            }
         }
     }
 

@@ -3,7 +3,7 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>What happened to one table, either during the write that is undone or in all later entries.</summary>
-/// <remarks>Evidence is only ever added, so a change that was rolled back can only make the undo skip more.</remarks>
+/// <remarks>A client's change counts even if it was rolled back, which can only make the undo skip more.</remarks>
 /// <param name="sql">The table's definition when the observation begins.</param>
 internal sealed class TableHistory(byte[] sql)
 {
@@ -22,6 +22,9 @@ internal sealed class TableHistory(byte[] sql)
 
     /// <summary>The rowids of updated rows, after the update.</summary>
     internal HashSet<long> Updated { get; } = [];
+
+    /// <summary>For each row, the number of later entries that updated it and weren't undone.</summary>
+    internal Dictionary<long, (int Count, ulong LastEntry)> Rewrites { get; } = [];
 
     /// <summary>Whether some rowids are missing, because there were too many.</summary>
     internal bool IsTruncated { get; set; }

@@ -19,6 +19,9 @@ internal sealed class UndoDatabase(SqliteConnection connection, long bytesMax, C
     internal static SqliteConnection Open(SqliteLibrary library, string path) =>
         SqliteConnection.Open(library, Path.GetFullPath(path), OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
 
+    /// <summary>Returns the SQL literal with which <c>ATTACH</c> opens a file.</summary>
+    internal static string PathOf(string path) => SqlLiteral.Of(RawText.From(Path.GetFullPath(path)));
+
     /// <summary>Joins conditions with AND, in groups, because SQLite limits the depth of an expression.</summary>
     internal static string All(IEnumerable<string> conditions) =>
         string.Join(

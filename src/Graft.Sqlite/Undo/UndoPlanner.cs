@@ -79,8 +79,6 @@ internal sealed class UndoPlanner
         }
     }
 
-    private static string PathOf(string path) => SqlLiteral.Of(RawText.From(Path.GetFullPath(path)));
-
     private UndoPlan Plan(List<DumpedTable> virtualTables, int rowsMax)
     {
         int rowsLeft = rowsMax;
@@ -132,7 +130,7 @@ internal sealed class UndoPlanner
         if (!_history.IsComplete && Rows.Any())
         {
             yield return "rows with the same key and similar values are the same rows, because some later writes "
-                + "are not in the archive or can't be replayed";
+                + "are not in the archive, can't be replayed, or keep conflicting with the undo";
         }
 
         foreach (ComparedTable table in _tables)

@@ -83,8 +83,13 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
             return;
         }
 
-        // An undo puts back the row that had the rowid. The journal lists the exceptions.
         bool isInsert = action == AuthorizerAction.Insert;
+        if (!isInsert && _current == _later)
+        {
+            CountRewrite(history, rowId);
+        }
+
+        // An undo puts back the row that had the rowid. The journal lists the exceptions.
         if (isInsert ? _undos.Contains(_entry.Value) : !history.AssignsRowId)
         {
             return;
@@ -129,17 +134,26 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
     /// Chooses what to observe in later entries: the tables of the write and their parents, up to the highest rowid
     /// that each has now. Call this once the write is applied.
     /// </summary>
+    /// <param name="before">The path of the database immediately before the write.</param>
     /// <param name="after">The path of the database immediately after the write.</param>
     /// <param name="library">The SQLite library, as in <see cref="SqliteOptions.Library"/>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="QueryFailedException">The file can't be read.</exception>
-    internal void Follow(string after, string? library, CancellationToken cancellationToken)
+    /// <exception cref="QueryFailedException">A file can't be read.</exception>
+    internal void Follow(string before, string after, string? library, CancellationToken cancellationToken)
     {
         try
         {
             using SqliteConnection connection = UndoDatabase.Open(SqliteLibrary.Load(library), after);
             var database = new UndoDatabase(connection, long.MaxValue, cancellationToken);
             var names = new Queue<byte[]>(_ofWrite.Where(static t => t.Value.IsWritten).Select(static t => t.Key));
+
+            // The write may have dropped a table, and its foreign keys with it.
+            database.Execute($"ATTACH {UndoDatabase.PathOf(before)} AS {UndoDatabase.Before}");
+            foreach (byte[] written in names.ToArray())
+            {
+                EnqueueParents(UndoDatabase.Before, Encoding.Latin1.GetString(written));
+            }
+
             while (names.TryDequeue(out byte[]? name))
             {
                 string raw = Encoding.Latin1.GetString(name);
@@ -153,7 +167,14 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
                     RowId = table.RowId,
                     RowIdMax = database.Integer($"SELECT max({table.RowId ?? "NULL"}) FROM {table.From}") ?? 0,
                 };
-                foreach (string[] key in database.Texts($"PRAGMA foreign_key_list({TableShape.Quoted(raw)})"))
+                EnqueueParents(UndoDatabase.Current, raw);
+            }
+
+            void EnqueueParents(string schema, string child)
+            {
+                foreach (
+                    string[] key in database.Texts($"PRAGMA {schema}.foreign_key_list({TableShape.Quoted(child)})")
+                )
                 {
                     names.Enqueue(Encoding.Latin1.GetBytes(key[2]));
                 }
@@ -175,6 +196,21 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
     internal bool IsUndo(ulong entry) => _undos.Contains(entry);
 
     private static bool IsTable(SchemaObject each) => each.RootPage > 0 && each.Type.AsSpan().SequenceEqual("table"u8);
+
+    // An entry counts once, even if it updates the row twice or is applied again. An undo cancels one update.
+    private void CountRewrite(TableHistory history, long rowId)
+    {
+        bool isKnown = history.Rewrites.TryGetValue(rowId, out (int Count, ulong LastEntry) seen);
+        if (!isKnown && _rowIds >= RowIdsMax)
+        {
+            history.IsTruncated = true;
+        }
+        else if (_entry.Value > seen.LastEntry)
+        {
+            _rowIds += isKnown ? 0 : 1;
+            history.Rewrites[rowId] = (Math.Max(0, seen.Count + (IsUndo(_entry.Value) ? -1 : 1)), _entry.Value);
+        }
+    }
 
     private TableHistory? Find(ReadOnlySpan<byte> table) =>
         _current is not null

@@ -14,6 +14,13 @@ public sealed class ArchiveUndoEvidenceTests
         + "INSERT INTO u VALUES (1, 'ann', 0), (2, 'bob', 0); INSERT INTO o VALUES (1, 'a'), (2, 'b');"
         + "INSERT INTO k VALUES ('a', 1); INSERT INTO w VALUES ('a', 1)";
 
+    private const string Shop =
+        "CREATE TABLE users(id INTEGER PRIMARY KEY, email TEXT UNIQUE);"
+        + "CREATE TABLE orders(id INTEGER PRIMARY KEY, user_id REFERENCES users ON DELETE CASCADE);";
+
+    private const string BobsOrder =
+        "INSERT INTO users VALUES (1, 'ada'), (2, 'bob'); INSERT INTO orders VALUES (1, 2)";
+
     private const string Twin = "DELETE FROM u WHERE id = 2; INSERT INTO u(name, kind) VALUES ('bob', 0)";
 
     [Theory]
@@ -34,6 +41,22 @@ public sealed class ArchiveUndoEvidenceTests
         "u",
         "1,ann,0 2,eve,0",
         "id=2: the write replaced it with another row"
+    )]
+    // A later write stores the same value again.
+    [InlineData(
+        "UPDATE u SET kind = 1",
+        "UPDATE u SET kind = 1 WHERE id = 2",
+        "u",
+        "1,ann,0 2,bob,1",
+        "id=2: it was modified by a later write"
+    )]
+    // A later write replaces the parent of a row of a dropped table.
+    [InlineData(
+        "DROP TABLE o",
+        "REPLACE INTO u VALUES (1, 'eve', 0)",
+        "o",
+        "2,b",
+        "rowid=1: its parent row in u was changed or replaced"
     )]
     // The write changes a key along with other values.
     [InlineData("UPDATE o SET rowid = 9, item = 'x' WHERE u = 2", "", "o", "1,a 2,x", "may have changed its key")]
@@ -121,7 +144,8 @@ public sealed class ArchiveUndoEvidenceTests
         await server.WriteAsync(Schema);
         ulong mistake = await server.WriteAsync("DELETE FROM o");
         await new TestTerminal().ExpectAsync(0, "backup", server.PathOf("copy.db"), "-c", server.Peer);
-        await new TestTerminal().ExpectAsync(0, "restore", server.PathOf("copy.db"), "--yes", "-c", server.Peer);
+        string[] restore = ["restore", server.PathOf("copy.db"), "--safety-copy", server.PathOf("safety.db")];
+        await new TestTerminal().ExpectAsync(0, [.. restore, "--yes", "-c", server.Peer]);
         await server.SealAsync();
 
         string plan = await UndoAsync(server, mistake, 11);
@@ -150,10 +174,125 @@ public sealed class ArchiveUndoEvidenceTests
         Assert.Contains("some later writes are not in the archive", plan, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_log_of_another_cluster_does_not_identify_rows()
+    {
+        await using ArchivedServer old = await ArchivedServer.StartAsync();
+        await old.WriteAsync(Shop);
+        await old.WriteAsync(BobsOrder);
+        ulong mistake = await old.WriteAsync("DELETE FROM orders");
+        await old.SealAsync();
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        ulong last = await server.WriteAsync(Shop + "INSERT INTO users VALUES (1, 'ada'), (2, 'eve')");
+
+        string[] undo = ["archive", "undo", old.Archive, $"{mistake}", "--cluster-id", $"{old.Cluster}"];
+        TestTerminal terminal = await new TestTerminal().ExpectAsync(11, [.. undo, "--yes", "-c", server.Peer]);
+
+        Assert.True(last <= mistake);
+        Assert.Contains("some later writes are not in the archive", terminal.Talk, StringComparison.Ordinal);
+        Assert.Equal("", await server.ReadAsync("SELECT * FROM orders"));
+    }
+
+    [Fact]
+    public async Task A_row_that_the_write_replaced_with_other_unique_text_is_not_reverted()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Shop + BobsOrder);
+        ulong mistake = await server.WriteAsync("REPLACE INTO users VALUES (2, 'eve')");
+        await server.WriteAsync("INSERT INTO orders VALUES (7, 2)");
+        await server.SealAsync();
+
+        string plan = await UndoAsync(server, mistake, 11);
+
+        Assert.Contains("id=2: the write replaced it with another row", plan, StringComparison.Ordinal);
+        Assert.Equal(
+            "7,eve",
+            await server.ReadAsync("SELECT o.id, email FROM orders o JOIN users u ON u.id = user_id")
+        );
+    }
+
+    [Theory]
+    [InlineData("DELETE FROM k; INSERT INTO k VALUES ('a', 2)", "a row of k that the write inserted again")]
+    [InlineData("DELETE FROM s; INSERT INTO s(code, v) VALUES ('a', 2)", "a row of s that the write inserted again")]
+    [InlineData("REPLACE INTO s VALUES (1, 'a', 2)", "a row of s that the write inserted again")]
+    [InlineData("UPDATE w SET v = 2", "no later write stored the same values again in w")]
+    public async Task The_plan_states_what_it_assumes_about_a_reverted_row(string write, string assumption)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(
+            Schema + "; CREATE TABLE s(id INTEGER PRIMARY KEY, code TEXT UNIQUE, v); INSERT INTO s VALUES (1, 'a', 1)"
+        );
+        ulong mistake = await server.WriteAsync(write);
+        await server.WriteAsync("UPDATE w SET v = v");
+        await server.SealAsync();
+
+        string plan = await UndoAsync(server, mistake, 0);
+
+        Assert.Contains($"assumption: {assumption}", plan, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_later_update_that_was_undone_does_not_protect_its_row()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+        ulong first = await server.WriteAsync("UPDATE u SET kind = 1");
+        await server.WriteAsync("UPDATE u SET kind = 1 WHERE id = 2");
+        ulong second = await server.WriteAsync("UPDATE u SET kind = 2");
+        await server.SealAsync();
+        await UndoAsync(server, second, 0);
+        await server.SealAsync();
+
+        await UndoAsync(server, first, 11);
+
+        Assert.Equal("1,ann,0 2,bob,1", await server.ReadAsync("SELECT * FROM u ORDER BY 1"));
+    }
+
+    [Fact]
+    public async Task A_parent_that_changes_after_every_plan_does_not_fail_the_other_rows()
+    {
+        const string Update = "UPDATE u SET kind = kind + 1 WHERE id = 2";
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+        ulong mistake = await server.WriteAsync("DELETE FROM o");
+        await server.WriteAsync(Update);
+        await server.SealAsync();
+
+        using var output = new LineWatcher(line =>
+            line.Contains("will be restored", StringComparison.Ordinal) ? server.WriteAsync(Update)
+            : line.Contains("planning it again", StringComparison.Ordinal) ? server.SealAsync()
+            : Task.CompletedTask
+        );
+        int code = await GraftProgram.RunAsync(
+            ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer, "--yes"],
+            new TestTerminal().Terminal with
+            {
+                Error = output,
+            }
+        );
+
+        Assert.True(code == 11, output.ToString());
+        Assert.Contains("2 deleted rows will be restored", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("assumption: rows with the same key", output.ToString(), StringComparison.Ordinal);
+        Assert.Equal("1,a", await server.ReadAsync("SELECT * FROM o"));
+    }
+
     private static async Task<string> UndoAsync(ArchivedServer server, ulong entry, int exitCode)
     {
         string[] undo = ["archive", "undo", server.Archive, $"{entry}", "--yes", "-c", server.Peer];
         TestTerminal terminal = await new TestTerminal().ExpectAsync(exitCode, undo);
         return terminal.Talk + terminal.Out;
+    }
+
+    private sealed class LineWatcher(Func<string, Task> onLine)
+        : StringWriter(System.Globalization.CultureInfo.InvariantCulture)
+    {
+        public override void WriteLine(string? value)
+        {
+            base.WriteLine(value);
+#pragma warning disable VSTHRD002 // The task must finish within the command's synchronous output call.
+            onLine(value ?? "").GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
+        }
     }
 }

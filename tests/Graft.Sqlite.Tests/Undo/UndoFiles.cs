@@ -55,7 +55,7 @@ internal sealed unsafe class UndoFiles : IDisposable
     /// <summary>Runs the write that is to be undone.</summary>
     internal void Mistake(Action write, ulong entry = 7)
     {
-        Copy($"before{entry}");
+        string before = Copy($"before{entry}");
         var history = new WriteHistory(new LogIndex(entry)) { IsCurrent = true };
         if (_self.IsAllocated)
         {
@@ -63,7 +63,7 @@ internal sealed unsafe class UndoFiles : IDisposable
         }
 
         write();
-        history.Follow(Copy($"after{entry}"), library: null, TestContext.Current.CancellationToken);
+        history.Follow(before, Copy($"after{entry}"), library: null, TestContext.Current.CancellationToken);
     }
 
     internal UndoPlan Plan(ulong entry = 7, long bytesMax = long.MaxValue)
