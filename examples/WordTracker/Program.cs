@@ -36,7 +36,9 @@ app.MapGet("/word/", (CancellationToken cancellationToken) => RespondAsync(async
         return Results.Text(words.Answer.Span, "text/plain", StatusCodes.Status202Accepted);
     }));
 
-Console.WriteLine($"{Environment.GetEnvironmentVariable("NODE_ID") ?? node.Id.ToString()} listens on {node.Address}");
+Console.WriteLine(
+    $"{Environment.GetEnvironmentVariable("NODE_ID") ?? node.Id.ToString()} is listening on {node.Address}"
+);
 await app.RunAsync();
 return 0;
 
