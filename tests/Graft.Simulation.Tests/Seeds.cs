@@ -33,5 +33,6 @@ internal static class Seeds
     [
         (7043, 18, "a read error during an integrity check was reported as corruption (see ReadErrorTests)"),
         (7003, 12, "the simulator rejected a state recovered between a VACUUM and the commit of its index"),
+        (7021, 10, "after an unreported I/O error had ended the transaction, ALTER TABLE committed on its own"),
     ];
 }

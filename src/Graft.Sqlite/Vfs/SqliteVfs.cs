@@ -426,6 +426,13 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         {
             SqliteVfs vfs = Of(file);
 
+            // SQLite rolls back the transaction after an I/O error, but doesn't always report the error. The following
+            // statements of the entry would then commit one by one, and be applied again after the restart.
+            if (vfs.SawFailure && file == vfs._wal)
+            {
+                return ResultCode.InputOutput;
+            }
+
             // Only queries and open interactive transactions are limited. Loading a database through the log may need a
             // temporary file too, and that must succeed on all nodes.
             if (
