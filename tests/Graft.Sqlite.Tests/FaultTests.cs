@@ -53,6 +53,45 @@ public sealed class FaultTests
         }
     }
 
+    /// <summary>
+    /// SQLite ignores some read errors, for example while it loads statistics or the settings of a full-text index.
+    /// </summary>
+    [Fact]
+    public async Task An_entry_stops_at_a_failed_disk_call_and_takes_effect_once_after_a_restart()
+    {
+        const int LargeTablePages = 100;
+        const string State =
+            "SELECT (SELECT count(*) FROM log), (SELECT count(*) FROM f), (SELECT count(*) FROM "
+            + "pragma_table_info('t'))";
+        SqlRequest entry = TestDatabase.Request(
+            "INSERT INTO log VALUES (1); INSERT INTO f VALUES ('a'); ALTER TABLE t ADD COLUMN b; "
+                + "INSERT INTO log VALUES (2); SELECT count(*) FROM large"
+        );
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1); CREATE TABLE log(n); CREATE TABLE large(x); "
+                + "CREATE VIRTUAL TABLE f USING fts4(x); CREATE VIRTUAL TABLE g USING fts3(x); "
+                + $"INSERT INTO g VALUES ('a'); {Many} INSERT INTO large SELECT zeroblob(1000) FROM n; ANALYZE"
+        );
+
+        for (int fails = 0; fails < 20; fails++)
+        {
+            await database.ReopenAsync();
+            int calls = 0;
+            database.Machine.WriterFiles.InjectFault = (_, _) => calls++ == fails ? ResultCode.InputOutput : 0;
+
+            await Assert.ThrowsAsync<SqliteException>(async () => await database.ApplyAsync(entry));
+
+            Assert.InRange(calls, fails + 1, fails + (LargeTablePages / 2));
+            await database.ReopenAsync();
+            Assert.Equal("0|0|1", await database.RowsAsync(State));
+            Assert.Null((await database.ExecuteAsync(entry)).Single().FirstFailure);
+            Assert.Equal("2|1|2", await database.RowsAsync(State));
+            await database.ExecuteAsync("DELETE FROM log; DELETE FROM f; ALTER TABLE t DROP COLUMN b");
+        }
+    }
+
     [Fact]
     public async Task A_write_to_a_full_disk_waits_for_space_without_failing()
     {

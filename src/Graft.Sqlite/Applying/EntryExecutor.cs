@@ -80,6 +80,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             end = RunAtLevel(items, isLoaded, at, skipped);
         } while (end is null && !hasLittleStack);
         ForgetSwitches();
+        session.ThrowIfFileFailed();
         return end.GetValueOrDefault();
     }
 
@@ -179,7 +180,13 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
 
     private int RefusalCode => _refused?.Code ?? 0;
 
-    private bool CanContinue() => _lost is null && Refusal is null && !_mustRetry && !(_failed && IsAtomic);
+    // Called between statements. After an I/O error, SQLite may roll back the batch's transaction without reporting the
+    // error, and the next statement would run in autocommit mode.
+    private bool CanContinue()
+    {
+        session.ThrowIfFileFailed();
+        return _lost is null && Refusal is null && !_mustRetry && !(_failed && IsAtomic);
+    }
 
     private void RunItem(ref SqlItemReader items)
     {
@@ -476,6 +483,9 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         }
 
         bool isShown = ShowChanges();
+
+        // Compiling the statement and preparing for it also read the database.
+        session.ThrowIfFileFailed();
         SqlAnswerMark mark = _answer.Mark();
         int level = LevelOf(traits, cost);
         (_calls.ChunkStart, _calls.RowsEmitted) = (null, 0);
