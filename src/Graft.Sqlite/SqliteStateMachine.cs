@@ -372,15 +372,13 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     /// <inheritdoc/>
     public bool StandsAlone(ReadOnlyMemory<byte> command) =>
-        SqlCommandCodec.StandsAlone(command)
-        || (!_agreement.Current.Rules.ResetsEstimatesOnRollback && MayChangeRowEstimates(command.Span));
-
-    // Under rule sets 1 to 3, the query plans after a failed ALTER TABLE or CREATE INDEX depend on whether an earlier
-    // entry of the batch changed the schema. In a transaction of its own, such a command gets the same result on every
-    // node. A false positive costs one extra commit.
-    private static bool MayChangeRowEstimates(ReadOnlySpan<byte> command) =>
-        (SqlText.Contains(command, "ALTER"u8) && SqlText.Contains(command, "TABLE"u8))
-        || (SqlText.Contains(command, "CREATE"u8) && SqlText.Contains(command, "INDEX"u8));
+        // Under rule sets 1 to 3, the query plans after a failed ALTER TABLE or CREATE INDEX depend on whether an
+        // earlier entry of the batch changed the schema. In a transaction of its own, such a command gets the same
+        // result on every node.
+        SqlCommandCodec.StandsAlone(
+            command,
+            isolatesSchemaChanges: !_agreement.Current.Rules.ResetsEstimatesOnRollback
+        );
 
     /// <inheritdoc/>
     public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)

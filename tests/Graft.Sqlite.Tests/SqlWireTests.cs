@@ -265,6 +265,47 @@ public sealed class SqlWireTests
     }
 
     [Fact]
+    public void One_search_for_rollbacks_and_schema_changes_decides_like_a_search_for_each_word()
+    {
+        string[] pieces =
+        [
+            "ALTER",
+            "table",
+            "Create",
+            "inDEX",
+            "rollBack",
+            "ROLLBAC",
+            "TAB",
+            "ndex",
+            "b",
+            "X",
+            "é",
+            " ",
+        ];
+        var random = new Graft.Consensus.SeededRandom(1);
+        string Text() =>
+            string.Concat(
+                Enumerable.Range(0, random.Next(0, 4)).Select(_ => pieces[random.Next(0, pieces.Length - 1)])
+            );
+        int alone = 0;
+
+        for (int round = 0; round < 5000; round++)
+        {
+            byte[] whole = [.. SqlWire.Encode(TestDatabase.Request($"{Text()};", SqlValue.FromText(Text())))];
+            byte[] command = round % 4 == 0 ? whole[..random.Next(0, whole.Length - 1)] : whole;
+            bool expected =
+                SqlCommandCodec.StandsAlone(command)
+                || (SqlText.Contains(command, "ALTER"u8) && SqlText.Contains(command, "TABLE"u8))
+                || (SqlText.Contains(command, "CREATE"u8) && SqlText.Contains(command, "INDEX"u8));
+
+            Assert.Equal(expected, SqlCommandCodec.StandsAlone(command, isolatesSchemaChanges: true));
+            alone += expected ? 1 : 0;
+        }
+
+        Assert.InRange(alone, 250, 2500);
+    }
+
+    [Fact]
     public void Deeply_nested_user_prefixes_do_not_overflow_the_stack()
     {
         byte[] nested = [.. Enumerable.Repeat((byte[])[1, 8, 1, (byte)'a'], 100_000).SelectMany(static each => each)];

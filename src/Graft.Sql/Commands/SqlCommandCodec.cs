@@ -287,8 +287,18 @@ internal static class SqlCommandCodec
     /// <c>ROLLBACK</c> and <c>OR ROLLBACK</c> would undo the whole batch, which costs more than a commit. The word is
     /// matched in the raw text, so a false positive in a name or literal costs one extra commit.
     /// </remarks>
-    internal static bool StandsAlone(ReadOnlyMemory<byte> command)
+    /// <param name="command">The encoded command.</param>
+    /// <param name="isolatesSchemaChanges">
+    /// Whether a command also stands alone if it may contain <c>ALTER TABLE</c> or <c>CREATE INDEX</c>.
+    /// </param>
+    internal static bool StandsAlone(ReadOnlyMemory<byte> command, bool isolatesSchemaChanges = false)
     {
+        bool mayRollBack = true;
+        if (isolatesSchemaChanges && SqlText.MayAlterTableOrCreateIndex(command.Span, out mayRollBack))
+        {
+            return true;
+        }
+
         try
         {
             SqlCommandKind kind = ReadKind(CommandSender.Strip(command), out ReadOnlyMemory<byte> body);
@@ -306,10 +316,9 @@ internal static class SqlCommandCodec
 
             return kind switch
             {
-                SqlCommandKind.Statements => ContainsRollback(body),
-                SqlCommandKind.Transaction => TransactionCodec
-                    .Read(body, out _)
-                    .Any(static call => ContainsRollback(call.Body)),
+                SqlCommandKind.Statements => mayRollBack && ContainsRollback(body),
+                SqlCommandKind.Transaction => mayRollBack
+                    && TransactionCodec.Read(body, out _).Any(static call => ContainsRollback(call.Body)),
                 _ => true,
             };
         }

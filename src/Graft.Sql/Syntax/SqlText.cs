@@ -43,6 +43,33 @@ internal static class SqlText
         }
     }
 
+    /// <summary>
+    /// Whether the bytes contain both <c>ALTER</c> and <c>TABLE</c>, or both <c>CREATE</c> and <c>INDEX</c>, anywhere
+    /// and in any case. Bytes without <c>TABLE</c> and <c>INDEX</c> are searched only once.
+    /// </summary>
+    /// <param name="bytes">SQL text, or an encoded command.</param>
+    /// <param name="mayRollBack">
+    /// Whether the same search found <c>ROLLBACK</c>. If not, <see cref="ContainsRollback"/> is false for every slice.
+    /// </param>
+    internal static bool MayAlterTableOrCreateIndex(ReadOnlySpan<byte> bytes, out bool mayRollBack)
+    {
+        (bool hasTable, bool hasIndex, mayRollBack) = (false, false, false);
+
+        // Each of the three words contains one of these rare letters.
+        for (int at = 0; bytes[at..].IndexOfAny("bBxX"u8) is >= 0 and var next; at++)
+        {
+            at += next;
+            hasTable |= IsAt(bytes, at - "TA".Length, "TABLE"u8);
+            hasIndex |= IsAt(bytes, at - "INDE".Length, "INDEX"u8);
+            mayRollBack |= IsAt(bytes, at - "ROLL".Length, "ROLLBACK"u8);
+        }
+
+        return (hasTable && Contains(bytes, "ALTER"u8)) || (hasIndex && Contains(bytes, "CREATE"u8));
+
+        static bool IsAt(ReadOnlySpan<byte> text, int start, ReadOnlySpan<byte> word) =>
+            start >= 0 && word.Length <= text.Length - start && EqualsIgnoreCase(text.Slice(start, word.Length), word);
+    }
+
     /// <summary>Whether the text contains a substring anywhere, ignoring ASCII case.</summary>
     internal static bool Contains(ReadOnlySpan<byte> sql, ReadOnlySpan<byte> letters)
     {
