@@ -1,0 +1,54 @@
+namespace Graft;
+
+/// <summary>
+/// A state machine whose commands can be executed once, on the leader. The log then carries the <em>effects</em> of
+/// each execution, which are opaque to the node (docs/internals/effects.md).
+/// </summary>
+/// <remarks>
+/// A group replicates commands until its first effects entry is applied, and only effects from then on. The methods
+/// that return tasks never overlap with each other or with those of <see cref="IDiskStateMachine"/>.
+/// </remarks>
+internal interface IExecutingStateMachine : IDiskStateMachine
+{
+    /// <summary>
+    /// Whether this node can execute commands. If not, the node keeps applying effects, but hands leadership over. Read
+    /// from any thread.
+    /// </summary>
+    bool CanExecute { get; }
+
+    /// <summary>
+    /// Returns whether a command asks a group that still replicates commands to switch to effects. The leader passes
+    /// such a command to an executor after all earlier entries have been applied. Called from any thread.
+    /// </summary>
+    bool SwitchesToEffects(ReadOnlyMemory<byte> command);
+
+    /// <summary>
+    /// Returns whether executing a command depends on <see cref="AppliedAt.Index"/>. For other commands, the executor
+    /// receives only an estimate of the index. Called from any thread.
+    /// </summary>
+    bool NeedsIndex(ReadOnlyMemory<byte> command);
+
+    /// <summary>Opens an executor on the committed state. At most one executor is open at a time.</summary>
+    /// <param name="last">The last execution in that state; the default value before the switch.</param>
+    /// <param name="partBytesMax">The maximum size of <see cref="Execution.Effects"/> and of each part.</param>
+    ValueTask<ICommandExecutor> OpenExecutorAsync(ExecutionId last, int partBytesMax);
+
+    /// <summary>
+    /// Stages a part of large effects, invisibly to queries. The state is committed before part 0. No commit follows
+    /// until <see cref="ApplyEffectsAsync"/> or <see cref="DiscardPartsAsync"/>, but queries and captures of the
+    /// committed state continue. <see cref="IStateMachine.RestoreAsync"/> also discards the parts.
+    /// </summary>
+    /// <param name="number">The part's number, counted from zero without gaps.</param>
+    /// <param name="part">The part. Valid until the call completes.</param>
+    ValueTask StagePartAsync(int number, ReadOnlyMemory<byte> part);
+
+    /// <summary>Discards the staged parts.</summary>
+    ValueTask DiscardPartsAsync();
+
+    /// <summary>
+    /// Applies the effects of one execution, including the staged parts, to the open transaction. An exception halts
+    /// the node at this entry, and nothing uncommitted is ever published.
+    /// </summary>
+    /// <returns>Whether the transaction must be committed before the next entry is applied.</returns>
+    ValueTask<bool> ApplyEffectsAsync(AppliedEffects effects);
+}
