@@ -38,8 +38,16 @@ internal sealed record CommandSender(SenderKind Kind, string User, string Creden
 
         try
         {
-            Read(command, out ReadOnlyMemory<byte> inner);
-            return inner;
+            // Every write passes through here several times, so don't decode the names.
+            var reader = new SqlByteReader(command[2..]);
+            if (reader.ReadNumber("the kind of a sender", 0, (long)SenderKind.Token) != (long)SenderKind.Anonymous)
+            {
+                reader.ReadBlob("the length of a name");
+                reader.ReadBlob("the length of a credential id");
+                reader.ReadNumber("the access level of a sender", 0, 1);
+            }
+
+            return reader.Rest;
         }
         catch (SqlFormatException)
         {

@@ -144,6 +144,21 @@ internal static class SqlCommandCodec
     internal static byte[] EncodeRenewal(string inForce, Fingerprint next) =>
         Encode(SqlCommandKind.Renew, writer => writer.WriteText(inForce), next);
 
+    /// <summary>Encodes a command that switches the cluster to effects replication.</summary>
+    /// <param name="proposed">The engine to agree on, if the cluster has no engine yet.</param>
+    /// <param name="onlyIfNew">Whether to reject the command if the cluster already has an engine.</param>
+    internal static byte[] EncodeSwitch(Fingerprint proposed, bool onlyIfNew = false) =>
+        Encode(SqlCommandKind.Switch, writer => writer.WriteNumber(onlyIfNew ? 1 : 0), proposed);
+
+    /// <summary>Decodes a <see cref="SqlCommandKind.Switch"/> command.</summary>
+    /// <exception cref="SqlFormatException">The command is malformed.</exception>
+    internal static Fingerprint ReadSwitch(ReadOnlyMemory<byte> body, out bool onlyIfNew)
+    {
+        var reader = new SqlByteReader(body);
+        onlyIfNew = reader.ReadNumber("whether the switch is only for a new cluster", 0, 1) == 1;
+        return Checked(ReadFingerprint(reader));
+    }
+
     /// <summary>Decodes a <see cref="SqlCommandKind.Agree"/> command.</summary>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static Fingerprint ReadFingerprint(ReadOnlyMemory<byte> body) => ReadFingerprint(new SqlByteReader(body));
@@ -177,7 +192,7 @@ internal static class SqlCommandCodec
     internal static SqlCommandKind ReadKind(
         ReadOnlyMemory<byte> command,
         out ReadOnlyMemory<byte> body,
-        SqlCommandKind last = SqlCommandKind.DropTableCascade
+        SqlCommandKind last = SqlCommandKind.Switch
     )
     {
         var reader = new SqlByteReader(command);
@@ -198,6 +213,12 @@ internal static class SqlCommandCodec
 
         return (SqlCommandKind)kind;
     }
+
+    /// <summary>
+    /// Returns the kind that follows the sender prefix, without validating the command; zero if there is no kind.
+    /// </summary>
+    internal static SqlCommandKind PeekKind(ReadOnlyMemory<byte> command) =>
+        CommandSender.Strip(command).Span is [SqlFormat.Version, var kind, ..] ? (SqlCommandKind)kind : default;
 
     /// <summary>Reads a command's kind and body, unwrapping a <see cref="SqlCommandKind.As"/> command.</summary>
     /// <inheritdoc cref="ReadKind" path="/exception"/>

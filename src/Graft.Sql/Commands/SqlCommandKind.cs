@@ -52,6 +52,9 @@ internal enum SqlCommandKind : byte
     /// <summary>Sets whether <c>DROP TABLE</c> runs foreign key actions.</summary>
     DropTableCascade = 17,
 
+    /// <summary>Switches the cluster from statement replication to effects replication.</summary>
+    Switch = 18,
+
     /// <summary>
     /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is
     /// removed before the kind is read, so the value is outside the range of the other kinds.

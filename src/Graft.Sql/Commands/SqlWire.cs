@@ -110,6 +110,7 @@ public static class SqlWire
                     or SqlCommandKind.Renew
                     or SqlCommandKind.TimeZone
                     or SqlCommandKind.DropTableCascade
+                    or SqlCommandKind.Switch
         );
 
     /// <summary>Returns whether a command changes accounts.</summary>
@@ -291,6 +292,7 @@ public static class SqlWire
                 SqlCommandKind.LoadEnd => "replace all data with the uploaded database",
                 SqlCommandKind.Agree => "set initial SQLite version",
                 SqlCommandKind.Offer => "announce a node's SQLite version",
+                SqlCommandKind.Switch => "switch to effects replication",
                 SqlCommandKind.Renew => "switch SQLite version",
                 SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
                     + (isFirst ? " unless already set" : ""),

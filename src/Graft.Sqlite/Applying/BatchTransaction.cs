@@ -87,6 +87,7 @@ internal sealed partial class BatchTransaction(
                 : kind == SqlCommandKind.Accounts ? ChangeAccounts(body, at)
                 : kind == SqlCommandKind.TimeZone ? ChangeTimeZone(body)
                 : kind == SqlCommandKind.DropTableCascade ? ChangeDropTableCascade(body)
+                : kind == SqlCommandKind.Switch ? _executor.RefuseUnread(SqlErrors.NoExecutor)
                 : kind == SqlCommandKind.Offer ? Offer(body)
                 : kind == SqlCommandKind.Renew ? Renew(body)
                 : kind == SqlCommandKind.LoadRun ? RunLoaded(body, at)
@@ -376,7 +377,11 @@ internal sealed partial class BatchTransaction(
             }
 
             return entry.Kind == SqlCommandKind.Transaction
-                    ? new TransactionReplay(_executor, Ids, session.Rules).Run(entry.Body, entry.At, entry.Skipped)
+                    ? new TransactionReplay(_executor, session.Hooks.OpenIds, session.Rules).Run(
+                        entry.Body,
+                        entry.At,
+                        entry.Skipped
+                    )
                 : isLoaded ? _executor.RunLoaded(entry.StepBudget, entry.At, entry.Skipped)
                 : _executor.Run(entry.Body, entry.At, entry.Skipped, hasLittleStack);
         }

@@ -118,6 +118,7 @@ internal sealed record SqlRules
         ReleasedAs = null,
         AcceptsForeignKeysOn = true,
         DropsWithoutCascade = true,
+        AllowsEffects = true,
         BoundsEstimates = true,
         BoundsTriggerMemory = true,
         MatchesShadowTablesByModule = true,
@@ -501,9 +502,13 @@ internal sealed record SqlRules
     /// </summary>
     public int ValueLevelMax { get; init; } = 5;
 
+    /// <summary>Whether the cluster may switch to effects replication, which all members then support.</summary>
+    public bool AllowsEffects { get; init; }
+
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        DropsWithoutCascade ? SqlCommandKind.DropTableCascade
+        AllowsEffects ? SqlCommandKind.Switch
+        : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction
         : AgreesOnTimeZone ? SqlCommandKind.TimeZone
         : TakesParts ? SqlCommandKind.PartsEnd

@@ -29,6 +29,11 @@ internal class SqlErrors
         : rules.Number == SqlRules.First.Number ? ReleasedSqlErrors.First
         : ReleasedSqlErrors.SecondAndThird;
 
+    /// <summary>The command that switches to effects replication was applied as an ordinary command.</summary>
+    internal static string NoExecutor =>
+        "can't switch to effects replication: the leader's state machine is wrapped or driven by the application, and "
+        + "supports only statement replication";
+
     /// <summary>A statement that Graft runs to check a request has failed on the client's schema.</summary>
     internal static string UncheckableSchema(string error) =>
         $"Graft can't check the request against this schema: {error}. Rename or correct the object that this error "

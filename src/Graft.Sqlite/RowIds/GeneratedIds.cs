@@ -8,7 +8,7 @@ namespace Graft.Sqlite;
 /// This affects only the conflict rate, not correctness: every rowid is checked again when the transaction is applied
 /// from the log.
 /// </remarks>
-internal sealed class GeneratedIds
+internal sealed class GeneratedIds : IRowIdListener
 {
     // After a rowid conflict in a table, this many transactions start at a distance above the highest rowid.
     private const int SpacedTransactions = 1000;
@@ -46,11 +46,7 @@ internal sealed class GeneratedIds
         }
     }
 
-    /// <summary>
-    /// Records that a transaction from any node had a rowid conflict, which means that other clients also insert into
-    /// the table.
-    /// </summary>
-    internal void RecordConflict(string table)
+    public void RecordConflict(string table)
     {
         lock (_gate)
         {
@@ -71,8 +67,7 @@ internal sealed class GeneratedIds
         }
     }
 
-    /// <summary>Records a row inserted by a log entry.</summary>
-    internal void RecordApplied(ReadOnlySpan<byte> table, long rowId)
+    public void RecordApplied(ReadOnlySpan<byte> table, long rowId)
     {
         if (!HasOpen || rowId >= long.MaxValue - IdShare.Headroom)
         {

@@ -66,7 +66,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     internal LocaleFunction? Locales { get; set; }
 
     /// <summary>Notified of each inserted row; null on a connection that does not apply entries.</summary>
-    internal GeneratedIds? OpenIds { get; set; }
+    internal IRowIdListener? OpenIds { get; set; }
 
     /// <summary>The observer of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; set; }

@@ -1,0 +1,47 @@
+namespace Graft.Sqlite;
+
+/// <summary>The parts of a node's SQL state machine that an executor uses.</summary>
+internal sealed class ExecutorHost
+{
+    /// <summary>The engines available to this node.</summary>
+    internal required Engines Engines { get; init; }
+
+    /// <summary>The engine that executes commands: the agreed one, if there is one.</summary>
+    internal required Engine Engine { get; init; }
+
+    /// <summary>
+    /// The directory for scratch files. The executor never touches the current or the incoming state.
+    /// </summary>
+    internal required Generations Files { get; init; }
+
+    /// <summary>Creates a new connection factory for files in that directory. The executor disposes it.</summary>
+    internal required Func<Engine, ConnectionFactory> OpenFiles { get; init; }
+
+    /// <summary>Receives the number of steps of each request.</summary>
+    internal required ExpensiveStatementCache ExpensiveStatements { get; init; }
+
+    /// <summary>
+    /// Raises the alarm for a database whose structure is damaged although its pages match their hashes. Called on the
+    /// executor's thread.
+    /// </summary>
+    internal required Action<string> ReportDamage { get; init; }
+
+    /// <summary>Whether all work runs on the caller's thread, as in a simulation.</summary>
+    internal required bool Inline { get; init; }
+
+    internal required TimeProvider Time { get; init; }
+
+    /// <summary>The disk's free space; null if it is not monitored.</summary>
+    internal DiskSpace? Space { get; init; }
+
+    /// <summary>Pins the newest committed version of the database, from any thread. Null before the switch.</summary>
+    internal Func<ExecutorPin>? Pin { get; init; }
+
+    /// <summary>
+    /// Opens a connection that reads the database of statement replication, from any thread. Null after the switch.
+    /// </summary>
+    internal Func<SqliteConnection>? OpenStatementReader { get; init; }
+
+    /// <summary>Observes the executor's connection, in tests.</summary>
+    internal IWriterObserver? Observer { get; init; }
+}
