@@ -68,6 +68,9 @@ internal static partial class Planted
     internal const bool AppliesDuringRestore = Id == nameof(AppliesDuringRestore); // G01, J02
     internal const bool OvertakenLoadApplied = Id == nameof(OvertakenLoadApplied); // G01
 
+    // Effects replication.
+    internal const bool VoidTakenForDone = Id == nameof(VoidTakenForDone); // I07
+
     // Snapshots and the log's tail.
     internal const bool SnapshotNamedLate = Id == nameof(SnapshotNamedLate); // G15
     internal const bool SnapshotHasNewestMembers = Id == nameof(SnapshotHasNewestMembers); // E13

@@ -172,6 +172,7 @@ internal static class Repository
             "Telemetry",
             "Disk",
             "StateMachines",
+            "Executing",
             "Digests",
             "Entries",
             "Requests",

@@ -319,6 +319,8 @@ public sealed class SessionTableTests
 
         public void SkipReached(LogIndex entry, bool isMissed) { }
 
+        public void ExecutionMissed(LogIndex entry, string reason) { }
+
         public void ReportNotice(string text) => Done.TrySetException(new InvalidOperationException(text));
     }
 }

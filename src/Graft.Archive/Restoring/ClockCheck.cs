@@ -12,7 +12,7 @@ namespace Graft.Archive;
 internal sealed class ClockCheck(DateTimeOffset requested)
 {
     /// <summary>Leaders smooth out clock corrections up to this size (docs/internals/node.md, T3).</summary>
-    internal static readonly TimeSpan Tolerance = SystemState.CorrectionMin;
+    internal static readonly TimeSpan Tolerance = LogClock.CorrectionMin;
 
     // The allowed clock skew between the nodes and the machine that restores.
     private static readonly TimeSpan SkewMax = TimeSpan.FromMinutes(10);

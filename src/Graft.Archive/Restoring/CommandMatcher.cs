@@ -27,8 +27,7 @@ internal sealed class CommandMatcher(TextPattern pattern)
     /// <returns>Null if the entry isn't a client's write, or doesn't match.</returns>
     internal MatchedWrite? Match(in StoredEntry entry) =>
         EntryText.TimeOf(entry.Kind, entry.Payload) is { } time
-        && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
-        && envelope.Form == WriteForm.Command
+        && EntryEnvelope.TryReadCommand(entry.Payload, out ReadOnlyMemory<byte> command)
         && Match(command) is { } text
             ? new(entry.Id.Index.Value, time, SqlWire.UserOf(command), text)
             : null;

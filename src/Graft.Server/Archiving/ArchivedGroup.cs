@@ -53,8 +53,7 @@ internal sealed class ArchivedGroup(
 
     public bool ChangesLibrary(in StoredEntry entry) =>
         entry.Kind == EntryKind.Command
-        && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
-        && envelope.Form == WriteForm.Command
+        && EntryEnvelope.TryReadCommand(entry.Payload, out ReadOnlyMemory<byte> command)
         && changesLibrary(command);
 
     public Task<EntryPage> ReadAsync(LogIndex first, int bytesMax, CancellationToken cancellation) =>

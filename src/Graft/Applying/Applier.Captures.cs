@@ -7,6 +7,13 @@ internal sealed partial class Applier
 {
     private async ValueTask CaptureAsync(CaptureRequest request)
     {
+        if (request.GapBehind is not null && _effects.Parts.IsOpen)
+        {
+            // The final entry was lost, and no entry of a later term can follow until the gap's snapshot is written.
+            await _effects.Parts.DiscardAsync();
+            await CommitAsync(Applied);
+        }
+
         if (_disk is { } disk)
         {
             await disk.CheckpointAsync();

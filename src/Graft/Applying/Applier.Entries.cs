@@ -14,6 +14,11 @@ internal sealed partial class Applier
         foreach (StoredEntry entry in work.Entries)
         {
             Invariant.Check(entry.Id.Index == first + (ulong)work.Outcomes.Count, entry.Id, Applied);
+            if (_effects.Parts.IsOpen && entry.Id.Term != _effects.Parts.Term)
+            {
+                await _effects.Parts.DiscardAsync();
+            }
+
             if (entry.Kind != EntryKind.Command || entry.IsHeaderOnly)
             {
                 // Non-command entries and a witness's header-only entries advance the applied index without reaching
@@ -32,19 +37,33 @@ internal sealed partial class Applier
                 );
             }
 
+            bool dropsEffects = false;
             if (_toSkip.Count > 0 && envelope.Form == WriteForm.Command && _toSkip.Contains(entry.Id.Index))
             {
-                // Treat the command as a fence, so that the session records the sequence number as never executed.
-                envelope = envelope with { Form = WriteForm.Fence };
-                State.Skips.Add(entry.Id.Index);
-                _rows?.MarkChanged(new StateKey(StateRowKind.Skip, entry.Id.Index.Value));
-                _host.EntrySkipped(entry.Id.Index);
+                dropsEffects = envelope.Body != EntryBody.Command;
+                envelope = Skip(entry, envelope);
             }
 
-            bool standsAlone = _disk is { } disk && envelope.Form == WriteForm.Command && disk.StandsAlone(command);
+            if (envelope.Body != EntryBody.Command)
+            {
+                await ApplyEffectsEntryAsync(work, entry, envelope);
+                if (_effects.HasMissed)
+                {
+                    return;
+                }
+
+                continue;
+            }
+
+            await _effects.Parts.DiscardAsync();
+            bool standsAlone =
+                envelope.Form == WriteForm.Command
+                && !State.Executions.HasSwitched
+                && _disk is { } disk
+                && disk.StandsAlone(command);
             if (standsAlone)
             {
-                await CommitAsync(work, work.Outcomes.Count > 0 ? work.Entries[work.Outcomes.Count - 1].Id : Applied);
+                await CommitAsync(work, LastDecided(work));
             }
 
             if (
@@ -58,7 +77,8 @@ internal sealed partial class Applier
             }
 
             work.HasCommands |= envelope.Form == WriteForm.Command;
-            Stage(work, entry.Id, envelope, command);
+            EntryOutcome outcome = Stage(work, entry.Id, envelope, command);
+            work.Outcomes.Add(dropsEffects ? outcome with { Fate = EffectsFate.Dropped } : outcome);
             if (_staged.Batch.Count > 0 && CrashMarker is { IsWatching: true } marker)
             {
                 await ApplyWatchedAsync(work, entry.Id, marker);
@@ -94,6 +114,24 @@ internal sealed partial class Applier
         await EndAsync(work);
         EndWatched();
         work.Reached = Position;
+    }
+
+    // The entry before the one that is being applied.
+    private EntryId LastDecided(ApplyWork work) => work.Outcomes.Count > 0 ? work.Outcomes[^1].Entry : Applied;
+
+    // Turns a command into a fence, so that the session records the sequence number as never executed.
+    private EntryEnvelope Skip(in StoredEntry entry, in EntryEnvelope envelope)
+    {
+        if (envelope.Body != EntryBody.Command)
+        {
+            // Both a part and a final entry begin with the execution's ID.
+            State.Executions.Skip(ExecutionIdCodec.Read(envelope.BodyOf(entry.Payload).Span));
+        }
+
+        State.Skips.Add(entry.Id.Index);
+        _rows?.MarkChanged(new StateKey(StateRowKind.Skip, entry.Id.Index.Value));
+        _host.EntrySkipped(entry.Id.Index);
+        return envelope with { Form = WriteForm.Fence, Body = EntryBody.Command };
     }
 
     // Applies a single entry, so that a crash can be attributed to that entry.
@@ -134,9 +172,10 @@ internal sealed partial class Applier
         Applied = last;
     }
 
+    // Staged parts are not stored, so the committed position stays before the first part, from where a restart replays.
     private async ValueTask CommitAsync(EntryId last)
     {
-        if (_disk is { } disk && last != _committed)
+        if (_disk is { } disk && last != _committed && !_effects.Parts.IsOpen)
         {
             await disk.CommitAsync(_rows!.TakeChanges(last));
             _committed = last;
@@ -149,7 +188,13 @@ internal sealed partial class Applier
     {
         EntryId last = work.Entries[^1].Id;
         await FlushAsync(work);
-        if (_disk is null || !_queue.KeepsDeadlines || CrashMarker is { IsWatching: true } || !_disk.TryLeaveOpen())
+        if (
+            _disk is null
+            || _effects.Parts.IsOpen
+            || !_queue.KeepsDeadlines
+            || CrashMarker is { IsWatching: true }
+            || !_disk.TryLeaveOpen()
+        )
         {
             await CommitAsync(work, last);
             return;
@@ -159,14 +204,17 @@ internal sealed partial class Applier
         _queue.CommitWithin(OpenMax);
     }
 
-    private void Stage(ApplyWork work, EntryId entry, in EntryEnvelope envelope, ReadOnlyMemory<byte> command)
+    private EntryOutcome Stage(ApplyWork work, EntryId entry, in EntryEnvelope envelope, ReadOnlyMemory<byte> command)
     {
-        DateTimeOffset time = State.Advance(envelope.WallTicks);
         ulong seed = Planted.SeedDependsOnBatch ? (ulong)_staged.Batch.Count : envelope.Seed;
-        var at = new AppliedAt(entry.Index, time, seed) { Clock = State.ClockOf(envelope.WallTicks) };
+        AppliedAt at = State.Advance(entry.Index, envelope.WallTicks, seed);
         var outcome = new EntryOutcome(entry, RejectReason.None, entry.Index, default);
         switch (envelope.Form)
         {
+            case WriteForm.Command when State.Executions.HasSwitched:
+                // The leader appended the command before learning of the switch.
+                outcome = _effects.MarkVoid(entry);
+                break;
             case WriteForm.Command when envelope.Session == 0:
                 _staged.Add(new ResultSlot(work.Outcomes.Count, 0, 0), command, at);
                 break;
@@ -184,7 +232,7 @@ internal sealed partial class Applier
                 }
                 else
                 {
-                    outcome = OutcomeOf(entry, verdict, earlier);
+                    outcome = SessionOutcome.Of(entry, verdict, earlier);
                 }
 
                 break;
@@ -211,7 +259,7 @@ internal sealed partial class Applier
                         {
                             Refusal = RejectReason.Fenced,
                         }
-                        : OutcomeOf(
+                        : SessionOutcome.Of(
                             entry,
                             State.Sessions.Check(entry.Index, envelope, out SessionAnswer fenced),
                             fenced
@@ -283,23 +331,8 @@ internal sealed partial class Applier
                 break;
         }
 
-        work.Outcomes.Add(outcome);
+        return outcome;
     }
-
-    private static EntryOutcome OutcomeOf(EntryId entry, SessionVerdict verdict, in SessionAnswer earlier) =>
-        verdict switch
-        {
-            SessionVerdict.Answered => new EntryOutcome(entry, RejectReason.None, earlier.Index, earlier.Answer),
-            SessionVerdict.TooLarge => new EntryOutcome(entry, RejectReason.TooLarge, earlier.Index, default),
-            SessionVerdict.Forgotten => new EntryOutcome(entry, RejectReason.AnswerForgotten, entry.Index, default),
-            SessionVerdict.Fenced => new EntryOutcome(
-                entry,
-                Planted.FencedTakenForDone ? RejectReason.None : RejectReason.Fenced,
-                entry.Index,
-                default
-            ),
-            _ => new EntryOutcome(entry, RejectReason.SessionExpired, entry.Index, default),
-        };
 
     private async ValueTask FlushAsync(ApplyWork work)
     {
@@ -308,9 +341,9 @@ internal sealed partial class Applier
             return;
         }
 
-        _isApplying = true;
+        _staged.IsApplying = true;
         await _machine.ApplyAsync(_staged.Batch);
-        _isApplying = false;
+        _staged.IsApplying = false;
         for (int i = 0; i < _staged.Batch.Count; i++)
         {
             (int position, ulong session, ulong sequence) = _staged.Places[i];

@@ -18,7 +18,6 @@ internal sealed partial class Applier
     private readonly InitialState _initial;
     private RebuildRequest? _rebuild;
     private RebuildRequest? _rebuilding;
-    private bool _isApplying;
 
     // Entries up to this index were already reported to the group. A rebuild reapplies them without reporting them
     // again.
@@ -64,7 +63,7 @@ internal sealed partial class Applier
         }
 
         _staged.Clear();
-        (State, Applied, _rebuilding, _isApplying) = (new SystemState(), EntryId.Zero, rebuild, false);
+        (State, Applied, _rebuilding) = (new SystemState(), EntryId.Zero, rebuild);
         if (rebuild.FromNothing)
         {
             await _initial.RestoreAsync();
@@ -111,7 +110,12 @@ internal sealed partial class Applier
     private ApplyHaltedException CreateHaltedException(Exception failure)
     {
         Exception cause = failure is CommandFailedException { InnerException: { } inner } ? inner : failure;
-        if (!_isApplying || _staged.Batch.Count == 0)
+        if (_effects.InProgress is var entry && entry != LogIndex.Zero)
+        {
+            return new ApplyHaltedException(_context.Group, entry, entry, $"{_machine}", cause, _committed.Index.Next);
+        }
+
+        if (!_staged.IsApplying || _staged.Batch.Count == 0)
         {
             return new ApplyHaltedException(_context.Group, Applied.Index.Next, $"{_machine}", cause);
         }

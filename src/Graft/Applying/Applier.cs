@@ -29,6 +29,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     private readonly IApplierHost _host;
     private readonly ApplierQueue _queue;
     private readonly StagedCommands _staged = new();
+    private readonly EffectsApplier _effects;
     private readonly List<Task> _concurrentReads = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IMachineStart? _starting;
@@ -44,6 +45,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _initial = new InitialState(machine);
         _starting = machine as IMachineStart;
         _rows = _disk is null ? null : new StateRows(State, context);
+        _effects = new EffectsApplier(machine as IExecutingStateMachine, State, _rows);
     }
 
     /// <summary>Whether the state can be compared with that of other nodes.</summary>
@@ -88,7 +90,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _disk?.HasRoomFor(command, isDiskFull) ?? !isDiskFull;
 
     /// <summary>
-    /// Sessions and addresses. Owned by the apply loop; other code may read them only before the loop starts.
+    /// Sessions and addresses. Owned by the apply loop; other code may read them only before the loop starts,
+    /// or through members that are documented as thread-safe.
     /// </summary>
     internal SystemState State { get; private set; } = new();
 
@@ -166,7 +169,12 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         (_machine as IMachineStop)?.Abandon();
     }
 
-    private StatePosition Position => new(Applied, _disk?.Durable ?? Always, State.Sessions.Clock, State.WallTicks);
+    private StatePosition Position =>
+        new(Applied, _disk?.Durable ?? Always, State.Sessions.Clock, State.WallTicks)
+        {
+            LastExecution = State.Executions.Last,
+            BeforeParts = _effects.Parts.IsOpen ? _committed : null,
+        };
 
     private async Task RunAsync()
     {
@@ -251,6 +259,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             }
             catch (InvariantViolationException bug)
             {
+                (request as ExecutorRequest)?.Refuse(RejectReason.Stopping, $"This node has failed: {bug.Message}");
                 CrashMarker?.Fail();
                 _host.ApplierFailed(bug);
                 _queue.Close($"This node has failed: {bug.Message}");
@@ -260,6 +269,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             catch (Exception failure)
 #pragma warning restore CA1031
             {
+                (request as ExecutorRequest)?.Refuse(RejectReason.ApplyHalted, failure.Message);
                 if (_queue.IsStopping)
                 {
                     // Probably caused by the shutdown. The remaining entries are applied at the next start.
@@ -313,9 +323,14 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         switch (request)
         {
             case CommitRequest:
+            case ApplyWork when _effects.HasMissed:
                 break;
             case ApplyWork work:
                 await ApplyAsync(work);
+                if (_effects.HasMissed)
+                {
+                    break;
+                }
 
                 // Send the responses before executing the next command.
                 using (InlineWork.Gather())
@@ -330,6 +345,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 break;
             case PendingRead read:
                 await AnswerAsync(read);
+                break;
+            case ExecutorRequest open:
+                await OpenExecutorAsync(open);
                 break;
             case RestoreRequest restore:
                 await RestoreAsync(restore);
@@ -374,6 +392,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 return;
             }
 
+            await _effects.Parts.DiscardAsync();
             State.Restore(restore.Content);
             if (!restore.IsWithoutMachine && NoStateMachine.FindState(restore.Content) is { } state)
             {
@@ -387,7 +406,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             _committed = restore.Last;
         }
 
-        _wrong = null;
+        (_wrong, _effects.HasMissed) = (null, false);
         if (restore.Last.Index > _reportedThrough)
         {
             ReportRows();

@@ -247,6 +247,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     private static void Refuse(object request, RejectReason reason, string message)
     {
         (request as PendingRead)?.TryFail(new ReadFailedException(reason, message));
+        (request as ExecutorRequest)?.Refuse(reason, message);
         (request as RestoreRequest)?.Content.Dispose();
     }
 

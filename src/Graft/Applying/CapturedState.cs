@@ -15,4 +15,8 @@ internal sealed record CapturedState(
     ReadOnlyMemory<byte> Head,
     IStateImage Image,
     LogIndex? GapEnd = null
-);
+)
+{
+    /// <summary>The last entry of the snapshot. A snapshot never contains staged parts.</summary>
+    internal EntryId Last => Position.BeforeParts ?? Position.Applied;
+}

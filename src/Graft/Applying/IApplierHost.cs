@@ -61,6 +61,12 @@ internal interface IApplierHost
     /// </summary>
     void SkipReached(LogIndex entry, bool isMissed);
 
+    /// <summary>
+    /// Called when an entry shows that the state lacks an execution that a leader has applied. Until a state is
+    /// restored, reads fail, and the current batch and all later ones are dropped without a report.
+    /// </summary>
+    void ExecutionMissed(LogIndex entry, string reason);
+
     /// <summary>Reports a message for the operator.</summary>
     void ReportNotice(string text);
 }

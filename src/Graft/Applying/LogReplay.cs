@@ -44,6 +44,15 @@ internal sealed class LogReplay : IAsyncDisposable
     /// <summary>Whether the replay has reached its stop point. Later entries are not applied.</summary>
     internal bool HasStopped { get; private set; }
 
+    /// <summary>Whether the state replicates effects, as of <see cref="Applied"/>.</summary>
+    internal bool ReplicatesEffects => _applier.State.Executions.HasSwitched;
+
+    /// <summary>
+    /// Returns whether a write's entry up to <see cref="Applied"/> was void and so had no effect, or null if the entry
+    /// is too old to tell.
+    /// </summary>
+    internal bool? IsVoid(LogIndex entry) => _applier.State.Executions.Voids.IsVoid(entry);
+
     /// <summary>Starts a replay from a snapshot or from an empty state.</summary>
     /// <param name="machine">
     /// The state machine that receives the state and is disposed with the replay. An on-disk state machine continues
@@ -151,7 +160,8 @@ internal sealed class LogReplay : IAsyncDisposable
     /// </param>
     /// <returns>Whether more entries are needed: the opposite of <see cref="HasStopped"/>.</returns>
     /// <exception cref="InvalidDataException">
-    /// An entry is missing, corrupt or from another log. All earlier entries have been applied.
+    /// An entry is missing, corrupt or from another log, or the state lacks an execution. All earlier entries have been
+    /// applied.
     /// </exception>
     /// <exception cref="ApplyHaltedException">
     /// The state machine threw. If the entry was the cause, the nodes' state machines threw too, unless they run a

@@ -38,6 +38,9 @@ internal sealed class ReplayHost : IApplierHost
 
     void IApplierHost.SkipReached(LogIndex entry, bool isMissed) => Missed = isMissed ? entry : Missed;
 
+    void IApplierHost.ExecutionMissed(LogIndex entry, string reason) =>
+        _pending.TrySetException(new InvalidDataException($"Entry {entry} can't be replayed. {reason}"));
+
     void IApplierHost.AddressChanged(NodeId node, string address)
     {
         // A replay connects to no nodes.

@@ -11,6 +11,9 @@ internal sealed class StagedCommands
     /// <summary>The batch passed to the state machine.</summary>
     internal CommandBatch Batch { get; } = new();
 
+    /// <summary>Whether the state machine is applying the batch.</summary>
+    internal bool IsApplying { get; set; }
+
     /// <summary>The result slot of each command, in batch order.</summary>
     internal ReadOnlySpan<ResultSlot> Places => CollectionsMarshal.AsSpan(_slots);
 
@@ -32,6 +35,7 @@ internal sealed class StagedCommands
 
     internal void Clear()
     {
+        IsApplying = false;
         Batch.Clear();
         _slots.Clear();
         _numbers.Clear();

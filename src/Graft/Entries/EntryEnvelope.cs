@@ -8,7 +8,8 @@ namespace Graft;
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
 ///      0     1  form: WriteForm
-///      1     1  flags: bit 0, a session block follows; bit 1, single-write session (SingleWrite); the others are zero
+///      1     1  flags: bit 0, a session block follows; bit 1, single-write session (SingleWrite);
+///               bit 2, effects; bit 3, a part of effects; the others are zero
 ///      2     8  the leader's wall clock, 100 ns since 1970-01-01
 ///     10     8  seed
 ///     18     0 or 32  session block:
@@ -16,7 +17,7 @@ namespace Graft;
 ///                  8  sequence
 ///                  8  the client has the responses for all sequence numbers below this
 ///                  8  the leader's session clock, 100 ns, monotonic
-///      …     n  the command
+///      …     n  the body: the command, an EffectsHeader with its content, or an EffectsPart
 /// </code>
 /// <para>
 /// The envelope has no checksum, because the enclosing entry has one.
@@ -39,10 +40,19 @@ internal readonly record struct EntryEnvelope(
     long SessionTicks
 )
 {
-    private const int HeaderSize = 18;
+    /// <summary>The size of an envelope without a session block.</summary>
+    internal const int HeaderSize = 18;
+
     private const int SessionSize = 32;
     private const byte HasSession = 1;
     private const byte IsSingle = 2;
+    private const byte IsEffects = 4;
+    private const byte IsPart = 8;
+
+    /// <summary>
+    /// The content that follows the envelope. Only <see cref="WriteForm.Command"/> has any other body than a command.
+    /// </summary>
+    internal EntryBody Body { get; init; }
 
     internal static int SizeOf(WriteForm form, bool hasSession, int command) =>
         checked(HeaderSize + (hasSession || form != WriteForm.Command ? SessionSize : 0) + command);
@@ -51,11 +61,15 @@ internal readonly record struct EntryEnvelope(
     /// Writes the header and the command. <paramref name="into"/> must be exactly the size returned by
     /// <see cref="SizeOf"/>.
     /// </summary>
-    internal void Write(ReadOnlySpan<byte> command, Span<byte> into)
+    internal void Write(ReadOnlySpan<byte> command, Span<byte> into) =>
+        command.CopyTo(WriteHeader(hasSession: into.Length > HeaderSize + command.Length, into));
+
+    /// <summary>Writes the header.</summary>
+    /// <returns>The rest of the buffer, for the body.</returns>
+    internal Span<byte> WriteHeader(bool hasSession, Span<byte> into)
     {
-        bool hasSession = into.Length > HeaderSize + command.Length;
         into[0] = (byte)Form;
-        into[1] = FlagsOf(hasSession, Session);
+        into[1] = FlagsOf(hasSession);
         BinaryPrimitives.WriteInt64LittleEndian(into[2..], WallTicks);
         BinaryPrimitives.WriteUInt64LittleEndian(into[10..], Seed);
         Span<byte> rest = into[HeaderSize..];
@@ -68,10 +82,28 @@ internal readonly record struct EntryEnvelope(
             rest = rest[SessionSize..];
         }
 
-        command.CopyTo(rest);
+        return rest;
     }
 
-    /// <summary>Parses the output of <see cref="Write"/>. Never throws.</summary>
+    /// <summary>Returns the bytes after the envelope in the payload from which this envelope was read.</summary>
+    internal ReadOnlyMemory<byte> BodyOf(ReadOnlyMemory<byte> payload) =>
+        payload[(HeaderSize + ((payload.Span[1] & HasSession) != 0 ? SessionSize : 0))..];
+
+    /// <summary>
+    /// Returns the application's command in a payload, whether the entry replicates commands or effects.
+    /// </summary>
+    /// <returns>
+    /// False for the node's own commands, for parts, and for effects that are logged without a command.
+    /// </returns>
+    internal static bool TryReadCommand(ReadOnlyMemory<byte> payload, out ReadOnlyMemory<byte> command) =>
+        TryRead(payload, out EntryEnvelope envelope, out command)
+        && envelope.Form == WriteForm.Command
+        && (envelope.Body == EntryBody.Command || !command.IsEmpty);
+
+    /// <summary>Parses an entry's payload, and validates the structure of the body. Never throws.</summary>
+    /// <param name="payload">The payload.</param>
+    /// <param name="envelope">The envelope.</param>
+    /// <param name="command">The command. For effects, the logged command, if any. Empty for a part.</param>
     /// <returns>False if the bytes are not an envelope that this version recognizes.</returns>
     internal static bool TryRead(
         ReadOnlyMemory<byte> payload,
@@ -81,11 +113,7 @@ internal readonly record struct EntryEnvelope(
     {
         (envelope, command) = (default, default);
         ReadOnlySpan<byte> bytes = payload.Span;
-        if (
-            bytes.Length < HeaderSize
-            || bytes[0] is < (byte)WriteForm.Command or > (byte)WriteForm.SkipEntry
-            || bytes[1] > (HasSession | IsSingle)
-        )
+        if (bytes.Length < HeaderSize || bytes[0] is < (byte)WriteForm.Command or > (byte)WriteForm.SkipEntry)
         {
             return false;
         }
@@ -106,13 +134,43 @@ internal readonly record struct EntryEnvelope(
             hasSession ? BinaryPrimitives.ReadUInt64LittleEndian(session[8..]) : 0,
             hasSession ? BinaryPrimitives.ReadUInt64LittleEndian(session[16..]) : 0,
             hasSession ? BinaryPrimitives.ReadInt64LittleEndian(session[24..]) : 0
-        );
-        command = payload[head..];
-        return bytes[1] == FlagsOf(hasSession, envelope.Session);
+        )
+        {
+            Body =
+                (bytes[1] & IsEffects) != 0 ? EntryBody.Effects
+                : (bytes[1] & IsPart) != 0 ? EntryBody.Part
+                : EntryBody.Command,
+        };
+        return bytes[1] == envelope.FlagsOf(hasSession)
+            && envelope.TryFindCommand(payload[head..], hasSession, out command);
+    }
+
+    private bool TryFindCommand(ReadOnlyMemory<byte> body, bool hasSession, out ReadOnlyMemory<byte> command)
+    {
+        command = default;
+        switch (Body)
+        {
+            case EntryBody.Command:
+                command = body;
+                return true;
+            case EntryBody.Effects
+                when Form == WriteForm.Command && EffectsHeader.TryRead(body.Span, out EffectsHeader header):
+                command = body[header.CommandOffset..];
+                return true;
+            default:
+                return Body == EntryBody.Part
+                    && Form == WriteForm.Command
+                    && !hasSession
+                    && EffectsPart.TryRead(body, out _);
+        }
     }
 
     // The IsSingle flag is redundant on purpose: a version without single-write sessions must halt on the unknown flag,
     // rather than reject a command that other nodes execute.
-    private static byte FlagsOf(bool hasSession, ulong session) =>
-        hasSession ? (byte)(HasSession | (SingleWrite.Is(session) ? IsSingle : 0)) : (byte)0;
+    private byte FlagsOf(bool hasSession) =>
+        (byte)(
+            (hasSession ? HasSession | (SingleWrite.Is(Session) ? IsSingle : 0) : 0)
+            | (Body == EntryBody.Effects ? IsEffects : 0)
+            | (Body == EntryBody.Part ? IsPart : 0)
+        );
 }

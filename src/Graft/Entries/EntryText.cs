@@ -39,6 +39,12 @@ public static class EntryText
 
         return envelope.Form switch
         {
+            WriteForm.Command
+                when envelope.Body == EntryBody.Part
+                    && EffectsPart.TryRead(envelope.BodyOf(payload), out EffectsPart part) =>
+                $"part {part.Number + 1L} of a large write",
+            WriteForm.Command when envelope.Body == EntryBody.Effects && command.IsEmpty =>
+                "effects of a write whose command is not logged",
             WriteForm.Command => describe(command),
             WriteForm.OpenSession => "open client session",
             WriteForm.CloseSession => $"close session {envelope.Session}",

@@ -10,4 +10,14 @@ namespace Graft;
 /// </param>
 /// <param name="SessionClock">The value of the session clock.</param>
 /// <param name="LogTime">The timestamp of the last command, in 100 ns units since 1970-01-01.</param>
-internal readonly record struct StatePosition(EntryId Applied, LogIndex Durable, long SessionClock, long LogTime);
+internal readonly record struct StatePosition(EntryId Applied, LogIndex Durable, long SessionClock, long LogTime)
+{
+    /// <summary>The last applied execution, or the default value while the group replicates commands.</summary>
+    internal ExecutionId LastExecution { get; init; }
+
+    /// <summary>
+    /// While parts of effects are staged, the entry before the first part; otherwise null. Commits and snapshots stay
+    /// at that entry, although <see cref="Applied"/> advances.
+    /// </summary>
+    internal EntryId? BeforeParts { get; init; }
+}

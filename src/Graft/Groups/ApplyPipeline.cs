@@ -42,6 +42,7 @@ internal sealed class ApplyPipeline
     // entry.
     private EntryId _opened;
     private StatePosition _reached;
+    private EntryId? _beforeParts;
     private bool _isReplaying;
 
     internal ApplyPipeline(
@@ -85,6 +86,18 @@ internal sealed class ApplyPipeline
     /// roll back to this index after a power loss.
     /// </summary>
     internal LogIndex Durable => _reached.Durable;
+
+    /// <summary>The last applied execution, or the default value while the group replicates commands.</summary>
+    internal ExecutionId LastExecution { get; private set; }
+
+    /// <summary>Whether the applied state has switched to effects.</summary>
+    internal bool ReplicatesEffects => LastExecution != default;
+
+    /// <summary>Whether parts of effects are applied, but their final entry is not.</summary>
+    internal bool IsStaging => _beforeParts is not null;
+
+    /// <summary>The last entry of a snapshot that is taken now.</summary>
+    internal LogIndex Capturable => _beforeParts?.Index ?? Applied;
 
     internal SessionClock Sessions { get; }
 
@@ -381,7 +394,16 @@ internal sealed class ApplyPipeline
     /// <summary>Records the state's new position.</summary>
     internal void Reach(StatePosition position)
     {
-        Applied = LogIndex.Max(Applied, position.Applied.Index);
+        // The report of a capture can arrive after that of a later batch.
+        if (position.Applied.Index >= Applied)
+        {
+            (Applied, LastExecution, _beforeParts) = (
+                position.Applied.Index,
+                position.LastExecution,
+                position.BeforeParts
+            );
+        }
+
         _reached = position;
         Sessions.Reach(position.SessionClock);
     }
@@ -459,6 +481,9 @@ internal sealed class ApplyPipeline
             new SuspendRequest(new ApplyHaltedException(_settings.Group, Submitted.Next, message) { Reason = reason })
         );
     }
+
+    /// <summary>Stops waiting for the submitted batches, which the applier has dropped.</summary>
+    internal void ForgetWorks() => WorksDone = WorksSubmitted;
 
     /// <summary>Marks the entries up to the given index as submitted, without applying them.</summary>
     internal void SkipThrough(LogIndex last) => Submitted = LogIndex.Max(Submitted, last);

@@ -59,14 +59,14 @@ internal sealed class EntryClock(
         // During a restore, the state machine's FollowsClock setting is not known yet, so assume true.
         if (apply.FollowsClock || apply.IsRestoring)
         {
-            if (ahead > SystemState.CorrectionMin.Ticks)
+            if (ahead > LogClock.CorrectionMin.Ticks)
             {
                 return wall;
             }
 
             // Commands used the wall clock until that clock came within CorrectionMin of the log time. Counting that
             // period would put the log time ahead again, by half of the error that was corrected.
-            passed = Math.Min(passed, SystemState.CorrectionMin.Ticks - ahead);
+            passed = Math.Min(passed, LogClock.CorrectionMin.Ticks - ahead);
         }
 
         // Advance at half speed until the wall clock has caught up.

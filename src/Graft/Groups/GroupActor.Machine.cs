@@ -72,6 +72,9 @@ internal sealed partial class GroupActor : IApplierHost
 
     void IApplierHost.EntrySkipped(LogIndex entry) => _inbox.Post(_ => _poison.Skipped.Add(entry));
 
+    void IApplierHost.ExecutionMissed(LogIndex entry, string reason) =>
+        _inbox.Post(_ => _repair.OnExecutionMissed(entry, reason));
+
     void IApplierHost.SkipReached(LogIndex entry, bool isMissed) =>
         _inbox.Post(_ => _repair.OnSkipReached(entry, isMissed));
 }

@@ -160,7 +160,17 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             Meters,
             _inbox
         );
-        _resolver = new WriteResolver(services, settings, _core, _intake, _reads, _poison.Skipped, _view, _inbox);
+        _resolver = new WriteResolver(
+            services,
+            settings,
+            _core,
+            _intake,
+            _reads,
+            _poison.Skipped,
+            applier,
+            _view,
+            _inbox
+        );
         _announcer = new GroupAnnouncer(services, Id, _core, _apply, _reads, _view, _inbox);
         _quiescence = new GroupQuiescence(services, _core, _inbox, ElectionTimeout);
     }

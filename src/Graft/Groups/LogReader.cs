@@ -87,7 +87,12 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
         && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out ReadOnlyMemory<byte> command)
             ? new LogLine(
                 entry.Id,
-                $"{envelope.Form}",
+                envelope.Body switch
+                {
+                    EntryBody.Part => "EffectsPart",
+                    EntryBody.Effects when command.IsEmpty => "Effects",
+                    _ => $"{envelope.Form}",
+                },
                 DateTimeOffset.UnixEpoch.AddTicks(envelope.WallTicks),
                 envelope.Session,
                 envelope.Sequence,

@@ -39,6 +39,10 @@ internal sealed class Snapshotter
     private Task _written = Task.CompletedTask;
     private Instant _retakeAt;
 
+    // The applied index at the last capture. Beyond the snapshot's last entry if parts were staged, which change
+    // nothing.
+    private LogIndex _capturedAt;
+
     internal Snapshotter(
         GroupServices services,
         GroupSettings settings,
@@ -112,6 +116,12 @@ internal sealed class Snapshotter
     /// <summary>Takes a snapshot if enough has been applied since the last one to make compaction worthwhile.</summary>
     internal void Consider()
     {
+        if (_apply.IsStaging)
+        {
+            // The parts can't be compacted until their final entry is applied.
+            return;
+        }
+
         // Wait until the log is a multiple of the state's size, so that snapshots stay a fraction of total writes. But
         // snapshot earlier if the log spans too many segments: each segment lists the older segments that are still
         // needed, and a small segment would run out of space for that list.
@@ -195,6 +205,7 @@ internal sealed class Snapshotter
     internal void Save(CapturedState captured, Instant now)
     {
         _apply.Reach(captured.Position);
+        _capturedAt = captured.Position.Applied.Index;
         if (captured.GapEnd is { } gapEnd)
         {
             // Move the configuration's index to the end of the recovery's index gap too, so that membership plans that
@@ -206,8 +217,14 @@ internal sealed class Snapshotter
         _log.Compact(now);
         EntryId last = Planted.SnapshotNamedLate
             ? new EntryId(_core.Log.TermAt(_apply.Applied), _apply.Applied)
-            : captured.Position.Applied;
-        if (last == EntryId.Zero || !_core.Log.Contains(last) || last == _core.Log.Base)
+            : captured.Last;
+        bool isStaging = captured.Position.BeforeParts is not null;
+        if (
+            last == EntryId.Zero
+            || !_core.Log.Contains(last)
+            || last == _core.Log.Base
+            || (isStaging && last == Newest)
+        )
         {
             // The newest snapshot already includes everything that is applied.
             captured.Image.Dispose();
@@ -227,7 +244,12 @@ internal sealed class Snapshotter
 
     private void Save(Snapshot snapshot, CapturedState captured)
     {
-        _apply.ResetSnapshotBytes();
+        if (captured.Position.BeforeParts is null)
+        {
+            // Staged parts still count toward the next snapshot, which is the first that can compact them.
+            _apply.ResetSnapshotBytes();
+        }
+
         var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _written = written.Task;
         var writing = new CancellationTokenSource();
@@ -369,7 +391,8 @@ internal sealed class Snapshotter
             return;
         }
 
-        _waiters.RemoveAll(waiter => waiter.Applied <= last.Index && waiter.Done.TrySetResult(last));
+        LogIndex covered = LogIndex.Max(last.Index, _capturedAt);
+        _waiters.RemoveAll(waiter => waiter.Applied <= covered && waiter.Done.TrySetResult(last));
 
         // The remaining callers arrived after this snapshot's state was captured.
         BeginIfAwaited();

@@ -103,7 +103,7 @@ internal sealed class StateRepair
                 bool isUseless =
                     _view.Now.IsWitness
                     || _isDiverged
-                    || (_apply.Halted is not null && !(_apply.IsHolding && _apply.Applied > beyond));
+                    || (_apply.Halted is not null && !(_apply.IsHolding && _apply.Capturable > beyond));
                 if (!isUseless && _core.NewestSnapshot is { } newest && newest.Last.Index > beyond)
                 {
                     done.SetResult(new SnapshotPlace(newest.Last, newest.Bytes));
@@ -122,11 +122,11 @@ internal sealed class StateRepair
                 }
 
                 done.SetResult(default);
-                if (_apply.Applied > beyond)
+                if (_apply.Capturable > beyond)
                 {
                     _snapshots.Begin();
                 }
-                else if (_apply.Applied == _apply.Committed)
+                else if (_apply.Applied == _apply.Committed && !_apply.IsStaging)
                 {
                     // The group is idle, but the snapshot needs a later entry. Append a keep-alive for a nonexistent
                     // session as a no-op.
@@ -264,6 +264,30 @@ internal sealed class StateRepair
             $"The diverged state of {_id} was replaced with another node's state, as of entry {snapshot}."
         );
         return true;
+    }
+
+    /// <summary>Called when the applier has stopped at an entry, because the state has missed an execution.</summary>
+    internal void OnExecutionMissed(LogIndex entry, string reason)
+    {
+        _apply.ForgetWorks();
+        if (_apply.IsRestoring)
+        {
+            // The state is already being replaced with one that is past every submitted entry.
+            return;
+        }
+
+        if (_poison.ListOthersWithState() is { Count: > 0 } others)
+        {
+            Replace(others, HaltReason.Diverged, $"{reason} This node will fetch the state from another node.");
+            return;
+        }
+
+        string advice =
+            $"No other node has a state. Restore a backup, or run 'graft log skip {entry}' to continue without the "
+            + "writes that this state lacks.";
+        _applier.Halt(
+            new ApplyHaltedException(_id, entry, $"{reason} {advice}") { FirstSuspect = entry, LastSuspect = entry }
+        );
     }
 
     /// <summary>

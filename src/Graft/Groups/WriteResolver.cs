@@ -10,6 +10,7 @@ internal sealed class WriteResolver(
     WriteIntake writes,
     GroupReads reads,
     SkippedEntrySet skipped,
+    Applier applier,
     PublishedView view,
     GroupInbox inbox
 )
@@ -93,13 +94,13 @@ internal sealed class WriteResolver(
         await reads.ReadAsync(ReadConsistency.Linearizable, query: null, allowed, CancellationToken.None);
         while (true)
         {
-            // Read the applied index before the lookup: whether an entry was skipped is known only after the state
-            // machine has reached that entry.
+            // Read the applied index before the lookup: whether an entry was skipped or void is known only after the
+            // state machine has reached that entry.
             bool isApplied = view.Now.Applied >= write.Entry.Index;
             bool? isCommitted = await FindAsync(write.Entry);
             if (isCommitted == true && isApplied)
             {
-                return new WriteResult(write.Entry.Index, default);
+                return ResolveApplied(write);
             }
 
             if (isCommitted == false)
@@ -127,6 +128,22 @@ internal sealed class WriteResolver(
             );
         }
     }
+
+    // A committed entry has taken effect unless the entry was void.
+    private WriteResult ResolveApplied(in WriteId write) =>
+        (Planted.VoidTakenForDone ? false : applier.State.Executions.Voids.IsVoid(write.Entry.Index)) switch
+        {
+            false => new WriteResult(write.Entry.Index, default),
+            true => throw new RejectedException(
+                RejectReason.Superseded,
+                $"Entry {write.Entry} was committed but not applied, because the leader had prepared it for a "
+                    + "different state."
+            ),
+            null => throw new UnknownOutcomeException(
+                $"Entry {write.Entry} was committed, but is too old for this node to tell whether it was applied.",
+                write
+            ),
+        };
 
     private Task<bool?> FindAsync(EntryId entry) =>
         inbox.InvokeAsync<bool?>(

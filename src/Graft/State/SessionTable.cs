@@ -42,7 +42,7 @@ internal sealed class SessionTable
     /// <summary>
     /// The maximum size of a cached response, in bytes. This limits the responses added between two prunes to 256 MiB.
     /// </summary>
-    internal const int AnswerMax = 256 << 10;
+    internal const int AnswerMax = EffectsEncoder.ResultBytesMax;
 
     /// <summary>The table is pruned after each entry whose index is a multiple of this value.</summary>
     internal const ulong PruneEvery = 1_024;
@@ -55,6 +55,8 @@ internal sealed class SessionTable
     private const int SessionRow = 24;
     private const int AnswerRowHead = 9;
 
+    // Only the applier changes the table. The lock lets Peek run on another thread.
+    private readonly Lock _gate = new();
     private readonly SortedDictionary<ulong, Session> _sessions = [];
     private readonly SortedSet<(long Expires, ulong Id)> _byExpiry = [];
     private readonly SortedSet<(long Expires, ulong Id)> _singles = [];
@@ -77,6 +79,7 @@ internal sealed class SessionTable
     /// </param>
     internal void Open(LogIndex index, long clock, TimeSpan lifetime)
     {
+        using Lock.Scope locked = _gate.EnterScope();
         Advance(clock);
         var session = new Session(index.Value, lifetime.Ticks) { LastUsed = Clock };
         _sessions.Add(session.Id, session);
@@ -108,6 +111,7 @@ internal sealed class SessionTable
 
     internal void Close(ulong id, long clock)
     {
+        using Lock.Scope locked = _gate.EnterScope();
         Advance(clock);
         if (!SingleWrite.Is(id))
         {
@@ -119,6 +123,7 @@ internal sealed class SessionTable
     /// <returns>False if the session is unknown.</returns>
     internal bool Touch(in EntryEnvelope envelope)
     {
+        using Lock.Scope locked = _gate.EnterScope();
         Advance(envelope.SessionTicks);
         if (!_sessions.TryGetValue(envelope.Session, out Session? session))
         {
@@ -143,6 +148,7 @@ internal sealed class SessionTable
     /// </summary>
     internal SessionVerdict Check(LogIndex index, in EntryEnvelope envelope, out SessionAnswer answer)
     {
+        using Lock.Scope locked = _gate.EnterScope();
         answer = default;
         if (!Touch(envelope) && !TryBeginSingle(envelope))
         {
@@ -158,12 +164,7 @@ internal sealed class SessionTable
 
         if (session.Answers.TryGetValue(envelope.Sequence, out answer))
         {
-            return answer.Fate switch
-            {
-                CachedResponseState.Fenced => SessionVerdict.Fenced,
-                CachedResponseState.TooLarge => SessionVerdict.TooLarge,
-                _ => Planted.DuplicatesApplied ? SessionVerdict.Apply : SessionVerdict.Answered,
-            };
+            return VerdictOf(answer);
         }
 
         if ((envelope.Sequence < session.Floor && !Planted.ForgottenIsApplied) || envelope.Sequence == ulong.MaxValue)
@@ -196,16 +197,45 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Stores the response for a sequence number that <see cref="Check"/> accepted, if the number is still remembered.
+    /// Returns the verdict that <see cref="Check"/> would give on a command now, and changes nothing. Thread-safe.
     /// </summary>
-    internal void Record(ulong id, ulong sequence, ReadOnlyMemory<byte> answer)
+    internal SessionVerdict Peek(in EntryEnvelope envelope)
     {
+        using Lock.Scope locked = _gate.EnterScope();
+        long clock = Math.Max(Clock, envelope.SessionTicks);
+        if (!_sessions.TryGetValue(envelope.Session, out Session? session) || session.Expires < clock)
+        {
+            return AcceptsSingle(envelope, clock) ? SessionVerdict.Apply : SessionVerdict.Expired;
+        }
+
+        ulong floor = session.IsSingle ? session.Floor : Math.Max(session.Floor, envelope.AnsweredBelow);
+        return session.IsSingle && (long)envelope.Sequence != session.Expires ? SessionVerdict.Expired
+            : envelope.Sequence < floor || envelope.Sequence == ulong.MaxValue ? SessionVerdict.Forgotten
+            : session.Answers.TryGetValue(envelope.Sequence, out SessionAnswer answer) ? VerdictOf(answer)
+            : SessionVerdict.Apply;
+    }
+
+    private static SessionVerdict VerdictOf(in SessionAnswer answer) =>
+        answer.Fate switch
+        {
+            CachedResponseState.Fenced => SessionVerdict.Fenced,
+            CachedResponseState.TooLarge => SessionVerdict.TooLarge,
+            _ => Planted.DuplicatesApplied ? SessionVerdict.Apply : SessionVerdict.Answered,
+        };
+
+    /// <summary>
+    /// Stores the response for a sequence number that <see cref="Check"/> accepted, if the number is still remembered.
+    /// <paramref name="isTooLarge"/> stands for a response that was too large for the log to carry.
+    /// </summary>
+    internal void Record(ulong id, ulong sequence, ReadOnlyMemory<byte> answer, bool isTooLarge = false)
+    {
+        using Lock.Scope locked = _gate.EnterScope();
         if (
             _sessions.TryGetValue(id, out Session? session)
             && session.Answers.TryGetValue(sequence, out SessionAnswer cached)
         )
         {
-            bool isTooLarge = answer.Length > AnswerMax;
+            isTooLarge |= answer.Length > AnswerMax;
             answer = isTooLarge ? default : answer;
             session.Answers[sequence] = cached with
             {
@@ -224,6 +254,7 @@ internal sealed class SessionTable
     /// </summary>
     internal void Prune()
     {
+        using Lock.Scope locked = _gate.EnterScope();
         if (_answerBytes <= AnswerBytesMax)
         {
             return;
@@ -284,6 +315,7 @@ internal sealed class SessionTable
     /// <returns>False if the bytes are not a valid table, in which case the table is left empty.</returns>
     internal bool TryRead(ReadOnlySpan<byte> bytes)
     {
+        using Lock.Scope locked = _gate.EnterScope();
         Clear();
         if (bytes.Length < 12)
         {
@@ -411,6 +443,7 @@ internal sealed class SessionTable
     /// </summary>
     internal bool TryReadRow(StateKey key, ReadOnlyMemory<byte> row)
     {
+        using Lock.Scope locked = _gate.EnterScope();
         ReadOnlySpan<byte> bytes = row.Span;
         if (key.Kind == StateRowKind.Session)
         {
@@ -471,20 +504,23 @@ internal sealed class SessionTable
     private SortedSet<(long Expires, ulong Id)> OrderOf(Session session) => session.IsSingle ? _singles : _byExpiry;
 
     // Reject an expired single write, which may already have been executed and forgotten.
-    private bool TryBeginSingle(in EntryEnvelope envelope)
+    private bool AcceptsSingle(in EntryEnvelope envelope, long clock)
     {
         long until = unchecked((long)envelope.Sequence);
-        if (
-            !SingleWrite.Is(envelope.Session)
-            || until < Clock
-            || until - Clock > SingleWrite.LifetimeMax.Ticks
-            || _singles.Count >= SinglesMax
-        )
+        return SingleWrite.Is(envelope.Session)
+            && until >= clock
+            && until - clock <= SingleWrite.LifetimeMax.Ticks
+            && (_singles.Count < SinglesMax || _singles.Min.Expires < clock);
+    }
+
+    private bool TryBeginSingle(in EntryEnvelope envelope)
+    {
+        if (!AcceptsSingle(envelope, Clock))
         {
             return false;
         }
 
-        var session = new Session(envelope.Session, lifetime: 0) { LastUsed = until };
+        var session = new Session(envelope.Session, lifetime: 0) { LastUsed = (long)envelope.Sequence };
         _sessions.Add(session.Id, session);
         _singles.Add((session.Expires, session.Id));
         Rows?.MarkChanged(new StateKey(StateRowKind.Session, session.Id));

@@ -39,7 +39,7 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
         key = default;
         if (
             bytes.IsEmpty
-            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.Skip
+            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.Void
             || bytes.Length != LengthOf((StateRowKind)bytes[0])
         )
         {

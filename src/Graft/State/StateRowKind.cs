@@ -15,4 +15,6 @@ internal enum StateRowKind : byte
     Group = 5,
 
     Skip = 6,
+
+    Void = 7,
 }

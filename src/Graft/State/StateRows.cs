@@ -11,21 +11,24 @@ namespace Graft;
 /// <remarks>
 /// <code>
 /// kind      key                        value                    (integers in values are little-endian)
-/// head      1                          version u32, 1; cluster u64; group u64; term u64; index u64;
-///                                      time of the last command i64; session clock i64
+/// head      1                          version u32; cluster u64; group u64; term u64; index u64;
+///                                      time of the last command i64; session clock i64; in version 2,
+///                                      also the two execution IDs of the ExecutionChain
 /// address   2, node                    the address, UTF-8
 /// session   3, session                 last used i64, floor u64, lifetime i64
 /// response  4, session, number         index u64, state u8 (CachedResponseState), response
 /// group     5, group                   the initial members (MembershipCodec)
 /// skip      6, index                   1: the entry was skipped
+/// void      7, index                   1: the entry was void
 /// </code>
 /// </remarks>
 internal sealed class StateRows(SystemState state, MachineContext context)
 {
-    private const uint Version = 1;
+    private const uint Version = 2;
+    private const uint VersionWithoutExecutions = 1;
     private const int HeaderSize = 52;
 
-    private static readonly byte[] Skipped = [1];
+    private static readonly byte[] Mark = [1];
 
     private readonly SortedSet<StateKey> _changed = new(StateKey.Order);
 
@@ -52,6 +55,11 @@ internal sealed class StateRows(SystemState state, MachineContext context)
         foreach (LogIndex entry in state.Skips.Entries)
         {
             MarkChanged(new StateKey(StateRowKind.Skip, entry.Value));
+        }
+
+        foreach (LogIndex entry in state.Executions.Voids.Entries)
+        {
+            MarkChanged(new StateKey(StateRowKind.Void, entry.Value));
         }
 
         state.Sessions.MarkAllChanged(this);
@@ -92,6 +100,9 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                     break;
                 case StateRowKind.Skip:
                     state.Skips.Add(new LogIndex(key.Owner));
+                    break;
+                case StateRowKind.Void:
+                    state.Executions.Voids.Add(new LogIndex(key.Owner));
                     break;
                 case StateRowKind.Session:
                     Require(state.Sessions.TryReadRow(key, value), key);
@@ -136,7 +147,11 @@ internal sealed class StateRows(SystemState state, MachineContext context)
             case StateRowKind.Group:
                 return state.Groups.RowOf(new GroupId(key.Owner));
             case StateRowKind.Skip:
-                return Skipped;
+                return Mark;
+            case StateRowKind.Void when state.Executions.Voids.IsVoid(new LogIndex(key.Owner)) == true:
+                return Mark;
+            case StateRowKind.Void:
+                return null;
             default:
                 return state.Sessions.RowOf(key);
         }
@@ -144,25 +159,34 @@ internal sealed class StateRows(SystemState state, MachineContext context)
 
     private byte[] Head(EntryId applied)
     {
-        byte[] bytes = new byte[HeaderSize];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Version);
+        uint version = state.Executions.IsEmpty ? VersionWithoutExecutions : Version;
+        byte[] bytes = new byte[HeadSizeOf(version)];
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, version);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(4), context.Cluster.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(12), context.Group.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(20), applied.Term.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(28), applied.Index.Value);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(36), state.WallTicks);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(44), state.Sessions.Clock);
+        if (version == Version)
+        {
+            state.Executions.WriteIds(bytes.AsSpan(HeaderSize));
+        }
+
         return bytes;
     }
+
+    private static int HeadSizeOf(uint version) => HeaderSize + (version == Version ? ExecutionChain.IdsSize : 0);
 
     private EntryId LoadHead(ReadOnlySpan<byte> bytes)
     {
         uint version = bytes.Length < sizeof(uint) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(bytes);
-        if (version != Version || bytes.Length != HeaderSize)
+        if (version is 0 or > Version || bytes.Length != HeadSizeOf(version))
         {
             throw Unreadable(
                 $"the header row has format version {version} and {bytes.Length} bytes, but this version of Graft "
-                    + $"requires format version {Version} and {HeaderSize} bytes"
+                    + $"requires format version {VersionWithoutExecutions} and {HeaderSize} bytes, or format version "
+                    + $"{Version} and {HeadSizeOf(Version)} bytes"
             );
         }
 
@@ -174,6 +198,11 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                 $"the state belongs to group {group} of cluster {cluster}, but this is group {context.Group} of "
                     + $"cluster {context.Cluster}"
             );
+        }
+
+        if (version == Version)
+        {
+            state.Executions.ReadIds(bytes[HeaderSize..]);
         }
 
         state.Begin(

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Graft.Consensus;
 using Graft.Storage;
 
 namespace Graft;
@@ -10,7 +11,7 @@ namespace Graft;
 /// In a snapshot, the system state precedes the state machine's bytes:
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
-///      0     4  version: 3 if entries were skipped, else 2, which older versions can read too
+///      0     4  version: the lowest of 2, 3 and 4 that can hold the state, so that older versions can read it
 ///      4     8  the time of the last command, 100 ns since 1970-01-01
 ///     12     4  length of the address book, a
 ///     16     8  length of the session table, s
@@ -18,18 +19,14 @@ namespace Graft;
 ///     28     a  the address book
 ///   28+a     s  the session table
 ///      …     g  the group registry
-///      …        the skipped entries; only in version 3
+///      …        the skipped entries; from version 3
+///      …        the execution chain: two execution IDs, then the void entries; from version 4
 /// </code>
 /// </remarks>
 internal sealed class SystemState
 {
-    /// <summary>
-    /// If the log time is ahead of an entry's timestamp by more than this, the leader's clock is considered to have
-    /// been corrected. All nodes must use the same value.
-    /// </summary>
-    internal static readonly TimeSpan CorrectionMin = TimeSpan.FromSeconds(10);
-
-    private const uint Version = 3;
+    private const uint Version = 4;
+    private const uint VersionWithoutExecutions = 3;
     private const uint VersionWithoutSkips = 2;
     private const int HeaderSize = 28;
 
@@ -43,6 +40,8 @@ internal sealed class SystemState
     internal GroupRegistry Groups { get; } = new();
 
     internal SkippedEntrySet Skips { get; } = new();
+
+    internal ExecutionChain Executions { get; } = new();
 
     /// <summary>The timestamp of the last command. No later command gets an earlier one.</summary>
     internal long WallTicks { get; private set; }
@@ -67,33 +66,29 @@ internal sealed class SystemState
         Sessions.Begin(sessionClock);
     }
 
-    /// <summary>Advances the log time, and returns the timestamp for a command with the given leader time.</summary>
-    internal DateTimeOffset Advance(long wallTicks)
-    {
-        // Never go backwards, even if a leader's clock lags the previous leader's. Clamp out-of-range values to the
-        // last valid date.
-        long lifted = Planted.TimeGoesBack ? wallTicks : Math.Max(WallTicks, wallTicks);
-        WallTicks = Math.Clamp(lifted, 0, DateTime.MaxValue.Ticks - DateTime.UnixEpoch.Ticks);
-        return DateTimeOffset.UnixEpoch.AddTicks(WallTicks);
-    }
-
     /// <summary>
-    /// Returns <see cref="AppliedAt.Clock"/> for a command with the given leader time. Call after
-    /// <see cref="Advance"/>.
+    /// Advances the log time for an entry, and returns what the state machine receives with the entry.
     /// </summary>
-    internal DateTimeOffset ClockOf(long wallTicks) =>
-        DateTimeOffset.UnixEpoch.AddTicks(
-            WallTicks - wallTicks > CorrectionMin.Ticks ? Math.Max(0, wallTicks) : WallTicks
-        );
+    internal AppliedAt Advance(LogIndex index, long wallTicks, ulong seed)
+    {
+        LogClock clock = new LogClock(WallTicks).After(wallTicks);
+        WallTicks = clock.Ticks;
+        return clock.At(index, wallTicks, seed);
+    }
 
     internal byte[] Encode()
     {
         int addresses = Addresses.Size;
         long sessions = Sessions.Size;
         int groups = Groups.Size;
-        bool hasSkips = Skips.Entries.Count > 0;
-        byte[] bytes = new byte[HeaderSize + addresses + sessions + groups + (hasSkips ? Skips.Size : 0)];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, hasSkips ? Version : VersionWithoutSkips);
+        uint version =
+            !Executions.IsEmpty ? Version
+            : Skips.Entries.Count > 0 ? VersionWithoutExecutions
+            : VersionWithoutSkips;
+        int skips = version > VersionWithoutSkips ? Skips.Size : 0;
+        int executions = version == Version ? ExecutionChain.IdsSize + Executions.Voids.Size : 0;
+        byte[] bytes = new byte[HeaderSize + addresses + sessions + groups + skips + executions];
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, version);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(4), WallTicks);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), addresses);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(16), sessions);
@@ -101,9 +96,15 @@ internal sealed class SystemState
         Addresses.Write(bytes.AsSpan(HeaderSize));
         Sessions.Write(bytes.AsSpan(HeaderSize + addresses));
         Groups.Write(bytes.AsSpan(HeaderSize + addresses + (int)sessions));
-        if (hasSkips)
+        if (skips > 0)
         {
-            Skips.Write(bytes.AsSpan(HeaderSize + addresses + (int)sessions + groups));
+            Skips.Write(bytes.AsSpan(^(skips + executions)));
+        }
+
+        if (executions > 0)
+        {
+            Executions.WriteIds(bytes.AsSpan(^executions));
+            Executions.Voids.Write(bytes.AsSpan(^Executions.Voids.Size));
         }
 
         return bytes;
@@ -169,9 +170,21 @@ internal sealed class SystemState
         }
 
         Skips.Clear();
-        if (version == Version)
+        if (version > VersionWithoutSkips)
         {
             Skips.Read(content);
+        }
+
+        if (version == Version)
+        {
+            Span<byte> ids = stackalloc byte[ExecutionChain.IdsSize];
+            content.ReadExactly(ids);
+            Executions.ReadIds(ids);
+            Executions.Voids.Read(content);
+        }
+        else
+        {
+            Executions.Clear();
         }
 
         _ =

@@ -42,8 +42,16 @@ internal sealed class ApplierHarness : IApplierHost
     /// <summary>The index of an entry that was skipped by the log after it had already been applied.</summary>
     internal LogIndex Missed { get; private set; }
 
+    /// <summary>The entry at which the applier found that the state had missed an execution, or zero.</summary>
+    internal LogIndex Lacking { get; private set; }
+
+    /// <summary>The last capture. The test must dispose the image if that matters.</summary>
+    internal CapturedState? Captured { get; private set; }
+
     /// <summary>Simulates a process crash by stopping the applier's timers.</summary>
     internal void Kill() => _endTimers();
+
+    private bool IsStuck => Halted is not null || Lacking != LogIndex.Zero;
 
     internal async Task OpenAsync() =>
         await _world.UntilAsync(() => Position is not null || Halted is not null, "it's open");
@@ -54,7 +62,7 @@ internal sealed class ApplierHarness : IApplierHost
     internal async Task ApplyAsync(IReadOnlyList<StoredEntry> log, ulong through, Func<int> size)
     {
         ulong next = Applier.Applied.Index.Value + 1;
-        while (next <= through && Halted is null)
+        while (next <= through && !IsStuck)
         {
             var work = new ApplyWork();
             for (int i = size(); i > 0 && next <= through; i--)
@@ -64,7 +72,7 @@ internal sealed class ApplierHarness : IApplierHost
 
             ulong last = work.Last.Value;
             Applier.Submit(work);
-            await _world.UntilAsync(() => Outcomes.ContainsKey(last) || Halted is not null, $"entry {last} is applied");
+            await _world.UntilAsync(() => Outcomes.ContainsKey(last) || IsStuck, $"entry {last} is applied");
         }
     }
 
@@ -91,13 +99,13 @@ internal sealed class ApplierHarness : IApplierHost
 
     void IApplierHost.ApplierFailed(Exception bug) => throw bug;
 
-    void IApplierHost.Captured(CapturedState captured) => captured.Image.Dispose();
+    void IApplierHost.Captured(CapturedState captured) => Captured = captured;
 
     void IApplierHost.CaptureRefused(NotSupportedException refusal) => throw refusal;
 
     void IApplierHost.Opened(StatePosition position) => Position = position;
 
-    void IApplierHost.Restored(EntryId snapshot, StatePosition position) => Position = position;
+    void IApplierHost.Restored(EntryId snapshot, StatePosition position) => (Position, Lacking) = (position, default);
 
     void IApplierHost.DigestBegun(LogIndex entry, IStateDigest digest) => digest.Dispose();
 
@@ -112,6 +120,8 @@ internal sealed class ApplierHarness : IApplierHost
     }
 
     void IApplierHost.SkipReached(LogIndex entry, bool isMissed) => Missed = isMissed ? entry : Missed;
+
+    void IApplierHost.ExecutionMissed(LogIndex entry, string reason) => Lacking = entry;
 
     void IApplierHost.ReportNotice(string text) => throw new InvalidOperationException(text);
 }
