@@ -1,0 +1,59 @@
+namespace Graft.Pages;
+
+/// <summary>Applies the pieces that a <see cref="DeltaEncoder"/> has produced. The input is untrusted.</summary>
+internal static class DeltaDecoder
+{
+    /// <inheritdoc cref="DeltaHeader.Read"/>
+    internal static DeltaHeader ReadHeader(ReadOnlySpan<byte> piece) => DeltaHeader.Read(piece);
+
+    /// <summary>Applies one piece. Pass the parts in order, and then the final piece.</summary>
+    /// <exception cref="DeltaException">
+    /// The piece is malformed, and the file is unchanged. Or the file has the wrong checksum after the final piece, and
+    /// the caller must discard the changes.
+    /// </exception>
+    internal static DeltaHeader Apply(ReadOnlySpan<byte> piece, IPageFile file)
+    {
+        DeltaHeader header = DeltaHeader.Read(piece);
+        if (header.PageSize != file.PageSize)
+        {
+            throw new DeltaException($"The delta has pages of {header.PageSize} bytes, the file of {file.PageSize}.");
+        }
+
+        Validate(new RangeReader(piece, header));
+        if (file.PageCount != header.PageCount)
+        {
+            file.SetPageCount(header.PageCount);
+        }
+
+        var reader = new RangeReader(piece, header);
+        while (reader.TryReadPage(out uint page))
+        {
+            Span<byte> contents = file.Modify(page);
+            while (reader.TryReadRange(out int offset, out ReadOnlySpan<byte> bytes))
+            {
+                bytes.CopyTo(contents[offset..]);
+            }
+        }
+
+        if (header.IsFinal && file.Checksum is var checksum && checksum != header.Checksum)
+        {
+            throw new DeltaException(
+                $"The file's checksum after the delta is {checksum:x16}, but should be {header.Checksum:x16}. "
+                    + "The delta is corrupt, incomplete, or was computed for different contents."
+            );
+        }
+
+        return header;
+    }
+
+    private static void Validate(RangeReader reader)
+    {
+        while (reader.TryReadPage(out _))
+        {
+            while (reader.TryReadRange(out _, out _))
+            {
+                // Reading a range checks its bounds.
+            }
+        }
+    }
+}
