@@ -284,6 +284,7 @@ internal static class Repository
             "Functions",
             "Connections",
             "Forks",
+            "PageVfs",
             "Access",
             "Statements",
             "Determinism",

@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>An open generation of the database, including the writer and the readers.</summary>
-internal sealed class OpenDatabase : IDisposable
+internal sealed class OpenDatabase : ITransactionSource, IDisposable
 {
     private bool _disposed;
 
@@ -44,6 +44,27 @@ internal sealed class OpenDatabase : IDisposable
     /// full cost.
     /// </summary>
     internal CompileCostPrecheck? Foreseen { get; }
+
+    SqlRules ITransactionSource.Rules => Session.Rules;
+
+    DateTimeOffset ITransactionSource.LastTime => Batch.LastTime;
+
+    GeneratedIds ITransactionSource.Ids => Batch.Ids;
+
+    long ITransactionSource.SchemaNumber => Session.SchemaNumber;
+
+    IFork ITransactionSource.TakeFork() => Forks.Take(Session.Connection);
+
+    bool ITransactionSource.TryRenew(IFork fork)
+    {
+        if (fork is not Fork { CanRenew: true } own || !own.BelongsTo(Forks))
+        {
+            return false;
+        }
+
+        own.Renew(Session.Connection);
+        return true;
+    }
 
     /// <summary>
     /// Closes the database and discards uncommitted changes. Active readers finish first and close afterwards.

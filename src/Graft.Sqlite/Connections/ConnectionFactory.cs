@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -15,6 +17,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     private readonly string _directory;
     private readonly IVfs? _files;
     private Engine _engine;
+    private long _temporaryFiles;
 
     // Reference count: one for this object and one per connection.
     private int _refCount = 1;
@@ -69,6 +72,16 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         var factory = new ConnectionFactory(_engine, _directory, files) { Temporary = _readers.Temporary };
         factory.Writer.Temporary = _readers.Temporary;
         return factory;
+    }
+
+    /// <summary>Creates an anonymous file in the database's directory. The caller must hold a reference.</summary>
+    /// <returns>Null if the file cannot be created.</returns>
+    internal VfsFile? CreateTemporaryFile()
+    {
+        // Generations deletes leftover files with this suffix at startup.
+        long number = Interlocked.Increment(ref _temporaryFiles);
+        string name = string.Create(CultureInfo.InvariantCulture, $"{Writer.Name}-scratch-{number}.tmp");
+        return VfsFile.MakeTemporary(Files, Path.Combine(_directory, name));
     }
 
     /// <summary>Unregisters both VFSs once the last connection is closed. Queries may still be running.</summary>
@@ -127,23 +140,22 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// <exception cref="SqliteException">The VFSs have already been disposed.</exception>
     internal void Retain(string path)
     {
-        int count = Volatile.Read(ref _refCount);
-        while (true)
+        // This happens if a backup starts just as a newly installed state replaces this generation's files.
+        if (!TryRetain())
         {
-            // This happens if a backup starts just as a newly installed state replaces this generation's files.
-            if (count == 0)
-            {
-                throw new SqliteException(ResultCode.CannotOpen, $"Can't open '{path}': the database has been closed.");
-            }
-
-            int seen = Interlocked.CompareExchange(ref _refCount, count + 1, count);
-            if (seen == count)
-            {
-                break;
-            }
-
-            count = seen;
+            throw new SqliteException(ResultCode.CannotOpen, $"Can't open '{path}': the database has been closed.");
         }
+    }
+
+    /// <summary>Like <see cref="Retain"/>, but returns false if the VFSs have already been disposed.</summary>
+    internal bool TryRetain()
+    {
+        int count;
+        do
+        {
+            count = Volatile.Read(ref _refCount);
+        } while (count != 0 && Interlocked.CompareExchange(ref _refCount, count + 1, count) != count);
+        return count != 0;
     }
 
     /// <summary>Releases a reference acquired by <see cref="Retain"/>.</summary>

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// one thread at a time, except where a member is documented otherwise.
 /// </summary>
 /// <remarks>See docs/internals/sqlite.md, section 16.</remarks>
-internal sealed unsafe class Fork : IDisposable
+internal sealed unsafe class Fork : IFork
 {
     private const int WalHeadBytes = 32;
     private const int FrameHeadBytes = 24;
@@ -27,7 +27,7 @@ internal sealed unsafe class Fork : IDisposable
     /// <summary>
     /// Opens connections to the fork. Each fork has its own factory, because the factory holds the transaction's clock.
     /// </summary>
-    internal ConnectionFactory Factory =>
+    public ConnectionFactory Factory =>
         _factory ??= _store.Connections.Over(new ForkVfs(this, _store.Connections.Files));
 
     /// <summary>The path to pass to <see cref="ConnectionFactory.OpenWriter"/>.</summary>
@@ -38,15 +38,14 @@ internal sealed unsafe class Fork : IDisposable
     /// closed. Thread-safe.
     /// </summary>
     /// <remarks>All reads fail from then on.</remarks>
-    internal bool IsLost => _isLost;
+    public bool IsLost => _isLost || _store.IsDisposed;
 
     /// <summary>
     /// Whether <see cref="Renew"/> may be called: the fork is not lost, no file operation has failed, and no
     /// transaction was committed in the fork. After such a commit, SQLite could mistake its cached schema for the
     /// database's.
     /// </summary>
-    internal bool CanRenew =>
-        !_isLost && (!_index.IsChanged || Planted.DirtyForkReused) && _factory?.SawFailure != true;
+    public bool CanRenew => !_isLost && (!_index.IsChanged || Planted.DirtyForkReused) && _factory?.SawFailure != true;
 
     /// <summary>
     /// The store's logical time at which the fork was created or last renewed. This property, <see cref="Frames"/> and
@@ -92,7 +91,12 @@ internal sealed unsafe class Fork : IDisposable
     /// Stops retaining pages for the fork until <see cref="Renew"/>. The fork's connections must not read in the
     /// meantime. Thread-safe.
     /// </summary>
-    internal void Suspend() => _store.Suspend(this);
+    public void Suspend() => _store.Suspend(this);
+
+    public SqliteConnection Open() => Factory.OpenWriter(Path);
+
+    /// <summary>Whether the fork was created by this store.</summary>
+    internal bool BelongsTo(ForkStore store) => _store == store;
 
     /// <summary>Resets the fork to the current state of the database.</summary>
     /// <remarks>

@@ -20,6 +20,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
     private SqliteConnection? _second;
     private nint _handle;
     private Exception? _callbackFailure;
+    private bool _hasAnsweredJournalMode;
 
     private SqliteConnection(
         SqliteLibrary library,
@@ -217,6 +218,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
         // With STAT4, SQLite evaluates constant expressions while planning, including local times.
         SqliteConnection? outside = LocalTime.CurrentConnection;
         LocalTime.CurrentConnection = this;
+        _hasAnsweredJournalMode = false;
         fixed (byte* text = sql)
         {
             byte* tail;
@@ -231,8 +233,24 @@ internal sealed unsafe class SqliteConnection : IDisposable
             throw TakeCallbackFailure();
         }
 
-        statement = prepared == 0 ? null : new SqliteStatement(this, prepared);
+        statement =
+            prepared == 0 ? null : new SqliteStatement(this, prepared) { IsJournalModeOfVfs = _hasAnsweredJournalMode };
         return code;
+    }
+
+    /// <summary>Called by a VFS that answers a <c>PRAGMA journal_mode</c> while SQLite compiles the pragma.</summary>
+    /// <returns>A copy of the mode, which SQLite will free; null if SQLite is out of memory.</returns>
+    internal byte* AnswerJournalMode(ReadOnlySpan<byte> mode)
+    {
+        _hasAnsweredJournalMode = true;
+        byte* copy = Library.Allocate(mode.Length + 1);
+        if (copy != null)
+        {
+            mode.CopyTo(new Span<byte>(copy, mode.Length));
+            copy[mode.Length] = 0;
+        }
+
+        return copy;
     }
 
     /// <summary>Prepares one of Graft's own statements.</summary>

@@ -28,6 +28,7 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<nint, int> FinalizeStatement;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, int, int> StatementStatus;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> IsReadOnly;
+    internal readonly delegate* unmanaged[Cdecl]<int, byte*> Allocate;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> IsExplain;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> ParameterCount;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, byte*> ParameterName;
@@ -293,6 +294,7 @@ internal sealed unsafe class SqliteLibrary
         BackupStep = (delegate* unmanaged[Cdecl]<nint, int, int>)Export("sqlite3_backup_step");
         BackupFinish = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_backup_finish");
         Interrupt = (delegate* unmanaged[Cdecl]<nint, void>)Export("sqlite3_interrupt");
+        Allocate = (delegate* unmanaged[Cdecl]<int, byte*>)Export("sqlite3_malloc");
         MemoryHighwater = (delegate* unmanaged[Cdecl]<int, long>)Export("sqlite3_memory_highwater");
         HardHeapLimit = (delegate* unmanaged[Cdecl]<long, long>)Export("sqlite3_hard_heap_limit64");
         TraceV2 = (delegate* unmanaged[Cdecl]<

@@ -23,6 +23,12 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
 
     internal bool IsExplain => _library.IsExplain(_handle) != 0;
 
+    /// <summary>
+    /// Whether this is a <c>PRAGMA journal_mode</c> that the VFS answers. SQLite names the column of such a pragma
+    /// after its value (<c>sqlite3Pragma</c> in pragma.c), so <see cref="Name"/> restores the usual name.
+    /// </summary>
+    internal bool IsJournalModeOfVfs { get; init; }
+
     /// <summary>The statement's SQL text, valid until the statement is disposed.</summary>
     internal ReadOnlySpan<byte> Sql => SqliteLibrary.Span(_library.StatementText(_handle));
 
@@ -195,7 +201,8 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
             _ => SqlValue.Null,
         };
 
-    internal ReadOnlySpan<byte> Name(int column) => SqliteLibrary.Span(_library.ColumnName(_handle, column));
+    internal ReadOnlySpan<byte> Name(int column) =>
+        IsJournalModeOfVfs && !IsExplain ? "journal_mode"u8 : SqliteLibrary.Span(_library.ColumnName(_handle, column));
 
     internal ReadOnlySpan<byte> DeclaredType(int column) =>
         SqliteLibrary.Span(_library.ColumnDeclaredType(_handle, column));

@@ -4,22 +4,19 @@ namespace Graft.Sqlite;
 /// A fork (private, writable snapshot) of the database and the writer session on that fork, reused by successive
 /// transactions.
 /// </summary>
-/// <param name="store">The store that created the fork.</param>
 /// <param name="fork">The fork.</param>
-internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
+internal sealed class ForkedSession(IFork fork) : IDisposable
 {
     private WriterSession? _session;
     private TransactionRun? _run;
     private (TransactionHead Head, StatementRights? Rights)? _next;
     private bool _isReusable = true;
 
-    internal ForkStore Store { get; } = store;
-
     /// <summary>The timestamp at which the session became idle.</summary>
     internal long IdleSince { get; set; }
 
     /// <summary>Whether the fork's pages are gone, so that every read fails.</summary>
-    internal bool IsLost => fork.IsLost || Store.IsDisposed;
+    internal bool IsLost => fork.IsLost;
 
     /// <summary>Whether the transaction has run a call and has not yet ended.</summary>
     internal bool IsActive => _run is { IsOpen: true };
@@ -30,7 +27,7 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
     /// <summary>Whether another transaction can reuse the session.</summary>
     internal bool CanRenew => _isReusable && fork.CanRenew && !IsActive;
 
-    /// <summary>Stops the writer from retaining pages for the fork until <see cref="Renew"/>.</summary>
+    /// <summary>Stops the writer from retaining pages for the fork until <see cref="TryRenew"/>.</summary>
     internal void Suspend() => fork.Suspend();
 
     /// <summary>
@@ -39,8 +36,10 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
     /// </summary>
     internal void MarkBroken() => _isReusable = false;
 
-    /// <summary>Resets the fork to the latest commit. Call on the writer thread.</summary>
-    internal void Renew(SqliteConnection writer) => fork.Renew(writer);
+    /// <summary>
+    /// Resets the fork to the latest commit, if the session can be reused. Call on the writer thread.
+    /// </summary>
+    internal bool TryRenew(ITransactionSource database) => CanRenew && database.TryRenew(fork);
 
     /// <summary>Sets up the next transaction, which starts in SQLite only at the first call.</summary>
     internal void Begin(in TransactionHead head, StatementRights? rights) => _next = (head, rights);
@@ -54,7 +53,7 @@ internal sealed class ForkedSession(ForkStore store, Fork fork) : IDisposable
         if (_next is { } next)
         {
             _isReusable = false;
-            _session ??= new WriterSession(fork.Factory.OpenWriter(fork.Path), fork.Factory);
+            _session ??= new WriterSession(fork.Open(), fork.Factory);
             _run ??= new TransactionRun(_session);
             _run.Begin(next.Head, next.Rights);
             (_next, _isReusable) = (null, true);

@@ -14,7 +14,7 @@ namespace Graft.Sqlite;
 /// <param name="time">The clock.</param>
 /// <param name="inline">Whether all work runs on the caller's thread, as in a simulation.</param>
 internal sealed class TransactionManager(
-    Func<OpenDatabase> database,
+    Func<ITransactionSource> database,
     SqliteWorker writer,
     AccountStore accounts,
     Func<ScratchBytes?> newScratch,
@@ -304,8 +304,8 @@ internal sealed class TransactionManager(
     // Runs on the writer thread.
     private TransactionHead Fork(SqlTransactionOptions options, ref ForkedSession? forked)
     {
-        OpenDatabase open = database();
-        if (!open.Session.Rules.TakesTransactions)
+        ITransactionSource open = database();
+        if (!open.Rules.TakesTransactions)
         {
             throw new TransactionRefusedException(
                 new SqlFailure(
@@ -317,32 +317,27 @@ internal sealed class TransactionManager(
             );
         }
 
-        SqliteConnection connection = open.Session.Connection;
-        if (forked is { CanRenew: true } && forked.Store == open.Forks)
-        {
-            forked.Renew(connection);
-        }
-        else
+        if (forked?.TryRenew(open) != true)
         {
             forked?.Dispose();
             forked = null;
-            forked = new ForkedSession(open.Forks, open.Forks.Take(connection));
+            forked = new ForkedSession(open.TakeFork());
         }
 
         // This node's clock may lag the log's time, so use the later of the two. But if the clock was adjusted since
         // the last apply, the log's time may be too far ahead, so use the clock.
         DateTimeOffset now = time.GetUtcNow();
         bool wasSet =
-            open.Session.Rules.FollowsClock
+            open.Rules.FollowsClock
             && _clockOffset is { } distance
             && (MeasureClockOffset() - distance).Duration() > ClockSetMin;
-        now = now > open.Batch.LastTime || wasSet ? now : open.Batch.LastTime;
+        now = now > open.LastTime || wasSet ? now : open.LastTime;
         ulong seed = NextRandom();
         return new TransactionHead(now, seed, options.StepBudget, options.ForeignKeysOff)
         {
             User = options.IsCommittedElsewhere ? null : options.User,
-            Ids = open.Batch.Ids.Open(seed),
-            SchemaNumber = open.Session.SchemaNumber,
+            Ids = open.Ids.Open(seed),
+            SchemaNumber = open.SchemaNumber,
         };
     }
 

@@ -1,0 +1,76 @@
+namespace Graft.Sqlite;
+
+/// <summary>Creates the forks of one generation of the page store, for one engine. Thread-safe.</summary>
+internal sealed class PageForkStore : IDisposable
+{
+    private const long WriteBytesMax = 1L << 30;
+    private const long ResultBytesMax = 4L << 30;
+
+    private readonly ConnectionFactory _files;
+    private readonly Func<IForkPin> _pin;
+    private readonly PageScratch _scratch;
+    private readonly TemporaryBudget _resultBudget;
+    private readonly ForkLifetime _lifetime = new();
+
+    /// <summary>Creates the store without opening any file.</summary>
+    /// <param name="files">Provides the engine and the file system, and is retained until disposal.</param>
+    /// <param name="pin">Pins the newest version of the generation.</param>
+    /// <param name="space">
+    /// The disk's free space; null if it is not monitored. The forks' writes may use a quarter, and so may results.
+    /// </param>
+    internal PageForkStore(ConnectionFactory files, Func<IForkPin> pin, DiskSpace? space)
+    {
+        long quarter = (space?.FreeBytes ?? long.MaxValue) / 4;
+        files.Retain(PageVfs.Path);
+        (_files, _pin) = (files, pin);
+        _scratch = new PageScratch(files, new TemporaryBudget(Math.Min(WriteBytesMax, quarter), space));
+        _resultBudget = new TemporaryBudget(Math.Min(ResultBytesMax, quarter), space);
+    }
+
+    /// <summary>The number of forks, including idle and lost ones.</summary>
+    internal int Count => _lifetime.Count;
+
+    /// <summary>Closes the store, after which forks can no longer read.</summary>
+    public void Dispose()
+    {
+        if (_lifetime.TryEnd())
+        {
+            _files.Release();
+        }
+    }
+
+    /// <inheritdoc cref="ITransactionSource.TakeFork"/>
+    internal IFork Take()
+    {
+        ObjectDisposedException.ThrowIf(_lifetime.HasEnded, this);
+        var fork = new PageFork(_files, _scratch, _lifetime);
+        try
+        {
+            fork.Begin(_pin());
+            return fork;
+        }
+        catch
+        {
+            fork.Dispose();
+            throw;
+        }
+    }
+
+    /// <inheritdoc cref="ITransactionSource.TryRenew"/>
+    internal bool TryRenew(IFork fork)
+    {
+        if (fork is not PageFork { CanRenew: true } own || own.Lifetime != _lifetime)
+        {
+            return false;
+        }
+
+        own.Begin(_pin());
+        return true;
+    }
+
+    /// <inheritdoc cref="ForkStore.NewAnswer"/>
+    internal ScratchBytes? NewAnswer() =>
+        _files.TryRetain()
+            ? new ScratchBytes(_files.CreateTemporaryFile, 0, _resultBudget, TemporaryBudget.Current, _files.Release)
+            : null;
+}
