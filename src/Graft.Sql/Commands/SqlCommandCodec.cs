@@ -220,6 +220,19 @@ internal static class SqlCommandCodec
     internal static SqlCommandKind PeekKind(ReadOnlyMemory<byte> command) =>
         CommandSender.Strip(command).Span is [SqlFormat.Version, var kind, ..] ? (SqlCommandKind)kind : default;
 
+    /// <summary>Like <see cref="PeekKind"/>, but unwraps a <see cref="SqlCommandKind.As"/> command.</summary>
+    internal static SqlCommandKind PeekOwnKind(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            return PeekKind(command) is not SqlCommandKind.As and var kind ? kind : ReadOwnKind(command, out _);
+        }
+        catch (SqlFormatException)
+        {
+            return default;
+        }
+    }
+
     /// <summary>Reads a command's kind and body, unwrapping a <see cref="SqlCommandKind.As"/> command.</summary>
     /// <inheritdoc cref="ReadKind" path="/exception"/>
     internal static SqlCommandKind ReadOwnKind(ReadOnlyMemory<byte> command, out ReadOnlyMemory<byte> body)

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -8,6 +10,10 @@ internal static class SqlAnswerCodec
     internal const byte Done = 0;
     internal const byte Refused = 1;
     internal const byte OfAccount = 2;
+
+    private const int BriefBytesMax = 400;
+
+    private static readonly byte[] Empty = [SqlFormat.Version, Done, 0, 0];
 
     /// <summary>
     /// Prefixes a result with the owning user, because a retry with the same sequence number may come from a different
@@ -64,6 +70,77 @@ internal static class SqlAnswerCodec
 
         reader.ExpectEnd();
         return new SqlAnswer(results, steps, refusal);
+    }
+
+    /// <summary>Encodes the result of a command that succeeded and has no output.</summary>
+    internal static byte[] EncodeDone()
+    {
+        using var writer = new SqlAnswerWriter();
+        writer.Begin(SqlFormat.AnswerBytesMin);
+        writer.WriteChange(0, 0, 0);
+        return writer.End(0);
+    }
+
+    /// <summary>Encodes the result of a request that was rejected as a whole.</summary>
+    internal static byte[] EncodeFailure(SqlFailure failure)
+    {
+        using var writer = new SqlAnswerWriter();
+        writer.Begin(SqlFormat.CommandAnswerBytesMax);
+        return writer.Refuse(0, failure.Code, Encoding.UTF8.GetBytes(failure.Message));
+    }
+
+    /// <summary>Returns a short result that contains only the first error, if there is one.</summary>
+    internal static ReadOnlyMemory<byte> Abbreviate(ReadOnlyMemory<byte> response)
+    {
+        if (FindFailure(response) is not { } failure)
+        {
+            return Empty;
+        }
+
+        ReadOnlySpan<byte> message = Encoding.UTF8.GetBytes(failure.Message);
+        message =
+            message.Length <= BriefBytesMax ? message : message[..SqlAnswerWriter.Boundary(message, BriefBytesMax)];
+        using var writer = new SqlAnswerWriter();
+        writer.Begin(SqlFormat.CommandAnswerBytesMax);
+        if (failure.Item == SqlFailure.OfRequest)
+        {
+            return writer.Refuse(0, failure.Code, message);
+        }
+
+        writer.WriteFailure(failure.Item, failure.Code, message);
+        return writer.End(0);
+    }
+
+    /// <summary>
+    /// Returns the first error. Allocates nothing for statements that succeeded and returned no rows.
+    /// </summary>
+    /// <exception cref="SqlFormatException">The data is malformed or of an unknown version.</exception>
+    internal static SqlFailure? FindFailure(ReadOnlyMemory<byte> response)
+    {
+        var reader = new SqlByteReader(ReadOwner(response, out _));
+        if (reader.ReadVersionAndKind("a response") != Done)
+        {
+            return Decode(response).Refusal;
+        }
+
+        reader.ReadNumber("a count of steps", 0, long.MaxValue);
+        for (int left = reader.ReadCount("a count of results", 4); left > 0; left--)
+        {
+            SqlByteReader ahead = reader;
+            ahead.ReadNumber("the position of an item", 0, int.MaxValue);
+            if (ahead.ReadByte("the kind of a result") == (byte)SqlResultKind.Change)
+            {
+                ahead.ReadNumber("a count of rows", 0, long.MaxValue);
+                ahead.ReadInt64("a rowid");
+                reader = ahead;
+            }
+            else if (ReadResult(ref reader) is SqlFailure failure)
+            {
+                return failure;
+            }
+        }
+
+        return null;
     }
 
     private static SqlResult ReadResult(ref SqlByteReader reader)

@@ -333,8 +333,8 @@ internal sealed class SqlAnswerWriter : IDisposable
         return [.. head.Written, .. _writer.Written[HeadBytesMax..]];
     }
 
-    // Returns the start of the UTF-8 character at a position, so that truncation never splits one.
-    private static int Boundary(ReadOnlySpan<byte> text, int at)
+    /// <summary>Returns the start of the UTF-8 character at a position, so that truncation never splits one.</summary>
+    internal static int Boundary(ReadOnlySpan<byte> text, int at)
     {
         int start = at;
         while (start > 0 && at - start < 4 && (text[start] & 0xC0) == 0x80)

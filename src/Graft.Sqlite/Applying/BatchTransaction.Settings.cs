@@ -65,6 +65,13 @@ internal sealed partial class BatchTransaction
         return _executor.DoneResult();
     }
 
+    // SwitchExecutor performs the switch. This is either a repetition, or a command that no executor has seen.
+    private byte[] Switch(ReadOnlyMemory<byte> body)
+    {
+        SqlCommandCodec.ReadSwitch(body, out _);
+        return ReplicatesEffects ? _executor.DoneResult() : _executor.RefuseUnread(SqlErrors.NoExecutor);
+    }
+
     private byte[] Offer(ReadOnlyMemory<byte> body)
     {
         Fingerprint offered = SqlCommandCodec.ReadOffer(body, out NodeId node);

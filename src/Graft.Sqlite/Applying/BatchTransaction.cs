@@ -50,6 +50,14 @@ internal sealed partial class BatchTransaction(
     /// </summary>
     internal Engine? Successor { get; private set; }
 
+    /// <summary>Whether the transaction belongs to the leader's executor, after the switch.</summary>
+    internal bool ReplicatesEffects { get; init; }
+
+    /// <summary>
+    /// The file that <c>VACUUM</c> creates instead of changing the database; null to vacuum in place.
+    /// </summary>
+    internal string? VacuumTarget { get; set; }
+
     private SqlCommandKind LastKind => session.Rules.LastCommand;
 
     public void Dispose() => _executor.Dispose();
@@ -87,7 +95,7 @@ internal sealed partial class BatchTransaction(
                 : kind == SqlCommandKind.Accounts ? ChangeAccounts(body, at)
                 : kind == SqlCommandKind.TimeZone ? ChangeTimeZone(body)
                 : kind == SqlCommandKind.DropTableCascade ? ChangeDropTableCascade(body)
-                : kind == SqlCommandKind.Switch ? _executor.RefuseUnread(SqlErrors.NoExecutor)
+                : kind == SqlCommandKind.Switch ? Switch(body)
                 : kind == SqlCommandKind.Offer ? Offer(body)
                 : kind == SqlCommandKind.Renew ? Renew(body)
                 : kind == SqlCommandKind.LoadRun ? RunLoaded(body, at)
@@ -453,7 +461,11 @@ internal sealed partial class BatchTransaction(
         session.Hooks.Authorizer.IsVacuuming = true;
         try
         {
-            session.Connection.Execute("VACUUM");
+            session.Connection.Execute(
+                VacuumTarget is { } path
+                    ? $"VACUUM INTO '{path.Replace("'", "''", StringComparison.Ordinal)}'"
+                    : "VACUUM"
+            );
             _hasVacuumed = true;
             session.Hooks.Observer?.Vacuumed();
             session.ThrowIfFileFailed();

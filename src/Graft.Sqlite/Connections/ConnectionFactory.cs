@@ -56,6 +56,12 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         set => _readers.Temporary = value;
     }
 
+    /// <summary>Stops the connections that are opened from now on, once it is set.</summary>
+    internal StopFlag? Stop
+    {
+        set => Writer.Stop = _readers.Stop = value;
+    }
+
     /// <summary>Whether a file operation has ever failed on any connection.</summary>
     internal bool SawFailure => Writer.SawFailure || _readers.SawFailure;
 
@@ -167,6 +173,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         try
         {
             SqliteConnection connection = SqliteConnection.Open(_library, path, flags, vfs.Name, Closed);
+            connection.Stop = vfs.Stop;
             connection.TimeZone = Rules.HasLocalTime ? SqlTimeZone.Utc : null;
             return connection;
         }

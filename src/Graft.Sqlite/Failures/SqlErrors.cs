@@ -34,6 +34,18 @@ internal class SqlErrors
         "can't switch to effects replication: the leader's state machine is wrapped or driven by the application, and "
         + "supports only statement replication";
 
+    /// <summary>The leader's executor threw an unexpected exception.</summary>
+    internal static string ExecutorFailed(Exception exception) =>
+        $"the request failed because of an internal error in Graft ({exception.GetType().Name}: {exception.Message}). "
+        + "Nothing was applied; please report the request";
+
+    /// <summary>The structure of the database is damaged on every node.</summary>
+    internal static string Damaged(string error) =>
+        $"the database is damaged: {error}. Nothing was applied. Restore the database from a backup or the archive";
+
+    internal static string LeaderLacksEngine(string? engine) =>
+        $"can't switch to {engine}, because the leader wasn't started with that library";
+
     /// <summary>A statement that Graft runs to check a request has failed on the client's schema.</summary>
     internal static string UncheckableSchema(string error) =>
         $"Graft can't check the request against this schema: {error}. Rename or correct the object that this error "

@@ -58,12 +58,12 @@ internal static class LoadedDatabase
     /// Copies Graft's internal rows into the incoming state, the file that will replace the database.
     /// </summary>
     /// <param name="factory">Opens the incoming state.</param>
-    /// <param name="files">The directory with the prepared incoming state.</param>
+    /// <param name="path">The path of the prepared incoming state.</param>
     /// <param name="session">The database being replaced.</param>
     /// <exception cref="SqliteException">An error local to this node.</exception>
-    internal static void Adopt(ConnectionFactory factory, Generations files, WriterSession session)
+    internal static void Adopt(ConnectionFactory factory, string path, WriterSession session)
     {
-        using SqliteConnection loaded = factory.OpenSuccessor(files.Incoming);
+        using SqliteConnection loaded = factory.OpenSuccessor(path);
         loaded.Execute("PRAGMA synchronous=OFF");
         foreach (string table in new[] { "_graft_row(key, value)", "_graft_setting(name, value)" })
         {

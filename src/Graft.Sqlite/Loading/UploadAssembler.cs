@@ -27,6 +27,9 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     private string? _completedHash;
     private bool _isDatabase;
 
+    /// <summary>The file in which <see cref="End"/> assembles a database.</summary>
+    internal IncomingFile Incoming { get; init; } = IncomingFile.StateOf(files);
+
     /// <summary>Whether a fully uploaded database is being assembled and checked. Thread-safe.</summary>
     internal bool IsPreparing => Volatile.Read(ref _prepared) is { IsDone: false };
 
@@ -102,37 +105,37 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             return session.Errors.NoUpload;
         }
 
-        files.ClearIncoming();
+        Incoming.Clear();
         using ConnectionFactory factory = openFiles();
         string? reason;
         if (_prepared?.Finish(Convert.ToHexStringLower(hash.Span), out reason) is { } path)
         {
-            files.ReplaceIncoming(path);
+            Incoming.ReplaceWith(path);
         }
         else
         {
             // If the preparation ran out of disk space, the leftover file would use space that is needed now.
             EndPreparation();
-            using (IDiskFile file = files.CreateIncoming())
+            using (IDiskFile file = Incoming.Create())
             {
                 reason = Assemble(session.Connection, session.Errors, hash.Span, (bytes, offset) =>
-                    files.WriteIncoming(file, bytes, offset)
+                    Incoming.Write(file, bytes, offset)
                 );
             }
 
-            reason ??= LoadedDatabase.Prepare(factory, files, files.Incoming);
+            reason ??= LoadedDatabase.Prepare(factory, files, Incoming.Path);
         }
 
         if (reason is null)
         {
             // The chunks are discarded with the replaced database. Deleting them there would take as long as writing
             // them.
-            LoadedDatabase.Adopt(factory, files, session);
+            LoadedDatabase.Adopt(factory, Incoming.Path, session);
             return null;
         }
 
         Clear();
-        files.ClearIncoming();
+        Incoming.Clear();
         return reason;
     }
 

@@ -38,6 +38,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>The time zone for local time in statements; null if using local time is an error.</summary>
     internal SqlTimeZone? TimeZone { get; set; } = SqlTimeZone.Utc;
 
+    /// <summary>The flag that a writer's progress handler checks; null if the connection is never stopped.</summary>
+    internal StopFlag? Stop { get; set; }
+
     /// <summary>Whether a statement has used local time.</summary>
     internal bool HasUsedLocalTime { get; set; }
 

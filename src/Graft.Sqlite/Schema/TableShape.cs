@@ -33,6 +33,18 @@ internal static class TableShape
     internal static List<string> StoredColumns(SqliteConnection connection, string table) =>
         Column(connection, $"SELECT name FROM temp.pragma_table_xinfo({Literal(table)}) WHERE hidden IN (0, 3)");
 
+    /// <summary>
+    /// Returns whether <c>VACUUM</c> may assign new rowids, which <c>VACUUM INTO</c> never does. That affects tables
+    /// with neither a primary key nor an index (<c>xferOptimization</c> in SQLite's insert.c).
+    /// </summary>
+    internal static bool VacuumRenumbers(SqliteConnection connection) =>
+        connection.Scalar(
+            "SELECT 1 FROM sqlite_master AS m WHERE type='table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND CASE "
+                + "WHEN rootpage=0 OR name IN (SELECT tbl_name FROM sqlite_master WHERE type='index') THEN 0 "
+                + "ELSE NOT EXISTS (SELECT 1 FROM temp.pragma_table_info(m.name) WHERE pk>0) END"
+        )
+            is not null;
+
     /// <summary>Runs a query and returns the first column of every row.</summary>
     internal static List<string> Column(SqliteConnection connection, string sql)
     {

@@ -52,7 +52,10 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// <summary>Records a new agreed engine in the database or a copy, and clears all nodes' engine offers.</summary>
     internal static void Write(SqliteConnection connection, Fingerprint fingerprint)
     {
-        using SqliteStatement write = connection.Prepare("UPDATE _graft_setting SET value=?2 WHERE name=?1");
+        using SqliteStatement write = connection.Prepare(
+            "INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET "
+                + "value=excluded.value"
+        );
         foreach (
             (string name, string value) in new[]
             {
@@ -177,6 +180,14 @@ internal sealed class ClusterEngineConfig(Engines engines)
 
     /// <summary>Records why an engine change was rejected.</summary>
     internal void RecordRefusal(string reason) => _refusal = reason;
+
+    /// <summary>Returns whether a rejection has been recorded, and clears it.</summary>
+    internal bool TakeRefusal()
+    {
+        bool wasRecorded = _refusal is not null;
+        _refusal = null;
+        return wasRecorded;
+    }
 
     /// <summary>
     /// Explains why this node uses an engine other than the configured one; null if the configured engine is in use.

@@ -15,6 +15,9 @@ internal sealed class EngineUpgrade(
     Func<Engine, ConnectionFactory> open
 )
 {
+    /// <summary>The file that receives the copy.</summary>
+    internal IncomingFile Incoming { get; init; } = IncomingFile.StateOf(files);
+
     /// <summary>
     /// Prepares the incoming state, the copy that will replace the database. No transaction may be open, because SQLite
     /// cannot copy a database during a write transaction.
@@ -28,10 +31,10 @@ internal sealed class EngineUpgrade(
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal string? Prepare(Engine next, Fingerprint fingerprint)
     {
-        files.ClearIncoming();
+        Incoming.Clear();
         List<string> uses;
         using (ConnectionFactory factory = open(current))
-        using (SqliteConnection copy = factory.OpenSuccessor(files.Incoming))
+        using (SqliteConnection copy = factory.OpenSuccessor(Incoming.Path))
         {
             DatabaseCopy.Copy(session.Connection, copy, CancellationToken.None);
             copy.Execute("PRAGMA journal_mode=DELETE");
@@ -41,7 +44,7 @@ internal sealed class EngineUpgrade(
 
         string? reason;
         using (ConnectionFactory successor = open(next))
-        using (SqliteConnection copy = successor.OpenSuccessor(files.Incoming))
+        using (SqliteConnection copy = successor.OpenSuccessor(Incoming.Path))
         {
             reason = uses.Find(sql => CodeOf(copy, sql) != ResultCode.Ok) is { } failingSql
                 ? session.Errors.EngineIncompatible(
@@ -67,7 +70,7 @@ internal sealed class EngineUpgrade(
 
         if (reason is not null)
         {
-            files.ClearIncoming();
+            Incoming.Clear();
         }
 
         return reason;

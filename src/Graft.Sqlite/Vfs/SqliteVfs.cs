@@ -88,9 +88,16 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
     /// <summary>
     /// Whether an open, read, write, truncate or fsync has ever failed, or a callback has thrown. Later errors may then
-    /// be caused by this machine rather than by the statement.
+    /// be caused by this machine rather than by the statement. Also true once <see cref="Stop"/> is set.
     /// </summary>
-    internal bool SawFailure { get; private set; }
+    internal bool SawFailure
+    {
+        get => field || IsStopped;
+        private set;
+    }
+
+    /// <summary>Makes every read and write fail once it is set; null if the connections are never stopped.</summary>
+    internal StopFlag? Stop { get; set; }
 
     /// <summary>
     /// Whether an fsync of a database or WAL file has ever failed. The data may be lost, and a retry would falsely
@@ -125,6 +132,8 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
     /// <summary>Fault injection for tests: a positive return value makes the operation fail with that code.</summary>
     internal Func<VfsCall, long, int>? InjectFault { get; set; }
+
+    private bool IsStopped => Stop is { IsSet: true };
 
     /// <summary>Unregisters the VFS. No connection may still be using it.</summary>
     public void Dispose()
@@ -404,6 +413,11 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         try
         {
             SqliteVfs vfs = Of(file);
+            if (vfs.IsStopped)
+            {
+                return ResultCode.InputOutput;
+            }
+
             int code = vfs.InjectFault?.Invoke(VfsCall.Read, file->Kind) ?? ResultCode.Ok;
             code = code != ResultCode.Ok ? code : Under(file)->Methods->Read(Under(file), bytes, count, offset);
 
@@ -428,7 +442,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
             // SQLite rolls back the transaction after an I/O error, but doesn't always report the error. The following
             // statements of the entry would then commit one by one, and be applied again after the restart.
-            if (vfs.SawFailure && file == vfs._wal)
+            if (vfs.IsStopped || (vfs.SawFailure && file == vfs._wal))
             {
                 return ResultCode.InputOutput;
             }

@@ -410,6 +410,11 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         try
         {
             WriterHooks hooks = Of(argument);
+            if (hooks._connection.Stop is { IsSet: true })
+            {
+                return 1;
+            }
+
             if (hooks.IsNested || --hooks._calls.Left >= 0)
             {
                 hooks.ApplyPendingDepth();

@@ -1,0 +1,83 @@
+using Graft.Pages;
+
+namespace Graft.Sqlite;
+
+/// <summary>Encodes the open layer of an executor's pages as <see cref="SqlEffects"/>, and seals the layer.</summary>
+internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IEffectsParts
+{
+    private const int RowIdBytesMax = 1024;
+
+    private static readonly byte[] NoEffects = [SqlEffects.Version, (byte)PageChange.None, 0, 0, 0];
+
+    private readonly DeltaEncoder _encoder = new(FixedSettings.PageSize);
+    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(partBytesMax);
+
+    // The execution whose parts are being read.
+    private ExecutionId _id;
+
+    public long BytesMax { get; private set; }
+
+    /// <summary>Collects the rowids for the next effects.</summary>
+    internal InsertedIds RowIds { get; } = new(Math.Min(RowIdBytesMax, partBytesMax / 4));
+
+    /// <summary>Ends an execution whose layer is empty.</summary>
+    internal Execution WriteNothing(ExecutionId id, byte[] result)
+    {
+        var execution = new Execution(result, SqlAnswerCodec.Abbreviate(result), NoEffects);
+        pages.Seal(id);
+        return execution;
+    }
+
+    /// <summary>Ends an execution. If the effects have parts, the layer is sealed after the last part.</summary>
+    /// <exception cref="DeltaException">The delta doesn't reproduce the pages.</exception>
+    internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits)
+    {
+        PageOverlay overlay = pages.Overlay;
+        ReadOnlySpan<byte> rowIds = RowIds.Records;
+        rowIds.CopyTo(_buffer.AsSpan(SqlEffects.HeaderBytes));
+        int start = SqlEffects.HeaderBytes + rowIds.Length;
+        bool hasParts = !_encoder.TryEncode(overlay, _buffer.AsSpan(start), out int length);
+        bool isEmpty = !hasParts && _encoder.IsEmpty;
+        if (hasParts)
+        {
+            length = _encoder.BeginParts(overlay, _buffer.AsSpan(start));
+            int pieceBytesMax = partBytesMax - SqlEffectsPart.HeaderBytes;
+            long pieces = _encoder.BytesMax(pieceBytesMax);
+
+            // Every part but the last is more than half full.
+            (_id, BytesMax) = (id, pieces + ((2 + (2 * pieces / pieceBytesMax)) * SqlEffectsPart.HeaderBytes));
+        }
+
+        SqlEffects.WriteHeader(
+            _buffer,
+            isEmpty ? PageChange.None : PageChange.Delta,
+            isEmpty ? traits & EffectsTraits.RejectsEngine : traits,
+            rowIds.Length
+        );
+        byte[] effects = _buffer.AsSpan(0, isEmpty ? start : start + length).ToArray();
+        var execution = new Execution(result, SqlAnswerCodec.Abbreviate(result), effects)
+        {
+            Parts = hasParts ? this : null,
+            HeldBytes = overlay.OpenBytes,
+        };
+        if (!hasParts)
+        {
+            pages.Seal(id);
+        }
+
+        return execution;
+    }
+
+    public int Read(Span<byte> part)
+    {
+        int length = _encoder.ReadPart(part[SqlEffectsPart.HeaderBytes..]);
+        if (length == 0)
+        {
+            pages.Seal(_id);
+            return 0;
+        }
+
+        SqlEffectsPart.WriteHeader(part, PageChange.Delta);
+        return SqlEffectsPart.HeaderBytes + length;
+    }
+}

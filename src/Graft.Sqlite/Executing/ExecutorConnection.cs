@@ -1,0 +1,89 @@
+namespace Graft.Sqlite;
+
+/// <summary>
+/// An executor's SQLite connection, with the accounts, settings and engine agreement that it has read. All of them may
+/// include uncommitted executions, so nothing here is shared with the node.
+/// </summary>
+internal sealed class ExecutorConnection : IDisposable
+{
+    private readonly UploadAssembler _loads;
+
+    /// <summary>Opens the database.</summary>
+    /// <param name="pages">The database's pages, which the caller must dispose after this object.</param>
+    /// <param name="host">The state machine.</param>
+    /// <param name="files">The executor's scratch files.</param>
+    /// <param name="corruption">Checks the database after SQLite has reported corruption.</param>
+    /// <exception cref="SqliteException">The database cannot be read.</exception>
+    /// <exception cref="SqliteLibraryException">The host's engine isn't the agreed one.</exception>
+    internal ExecutorConnection(WriterPages pages, ExecutorHost host, ExecutorFiles files, CorruptionCheck corruption)
+    {
+        Session = new WriterSession(pages.Open(), pages.Factory);
+        try
+        {
+            var accounts = new AccountStore();
+            accounts.Read(Session.Connection);
+            EngineConfig = new ClusterEngineConfig(host.Engines) { Current = host.Engine };
+            EngineConfig.Read(Session.Connection);
+            Session.ThrowIfFileFailed();
+            EngineConfig.EnsureCurrent();
+            Session.Hooks.Observer = host.Observer;
+            _loads = new UploadAssembler(Session, host.Files, () => files.Open(host.Engine))
+            {
+                Incoming = files.Replacement,
+            };
+            Batch = new BatchTransaction(
+                Session,
+                EngineConfig,
+                accounts,
+                _loads,
+                new EngineUpgrade(Session, host.Engine, host.Files, files.Open) { Incoming = files.Replacement },
+                host.ExpensiveStatements,
+                corruption
+            )
+            {
+                ReplicatesEffects = true,
+            };
+        }
+        catch
+        {
+            Session.Dispose();
+            throw;
+        }
+    }
+
+    internal WriterSession Session { get; }
+
+    internal ClusterEngineConfig EngineConfig { get; }
+
+    /// <summary>The transaction, which holds one command at a time.</summary>
+    internal BatchTransaction Batch { get; }
+
+    /// <summary>Runs a command, and leaves its transaction open.</summary>
+    /// <returns>The result.</returns>
+    internal byte[] Apply(ReadOnlyMemory<byte> command, in AppliedAt at)
+    {
+        try
+        {
+            return Batch.Apply(command, Session.Rules.FollowsClock ? new AppliedAt(at.Index, at.Clock, at.Seed) : at);
+        }
+        catch (SqliteLibraryException missing)
+        {
+            // The current engine was verified at the start, so this is the engine that the command switches to.
+            return SqlAnswerCodec.EncodeFailure(
+                new SqlFailure(
+                    SqlFailure.OfRequest,
+                    ResultCode.Error,
+                    SqlErrors.LeaderLacksEngine(missing.RequiredEngine)
+                )
+            );
+        }
+    }
+
+    /// <summary>Closes the connection. An open transaction is rolled back, which may write to the pages.</summary>
+    public void Dispose()
+    {
+        Batch.Dispose();
+        _loads.Dispose();
+        Session.Dispose();
+    }
+}

@@ -1,0 +1,183 @@
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Executes SQL commands on the leader, each in its own transaction on a private overlay, and turns the changed pages
+/// into effects (docs/internals/sqlite-effects.md).
+/// </summary>
+internal sealed class OverlayExecutor : SqlExecutor
+{
+    private readonly ConnectionFactory _factory;
+    private readonly PageScratch _scratch;
+    private readonly SpeculativePages _pages;
+    private readonly DeltaWriter _deltas;
+    private readonly CorruptionCheck _corruption;
+    private WriterPages? _writerPages;
+    private ReaderPages? _checkedPages;
+    private ExecutorConnection? _connection;
+
+    internal OverlayExecutor(ExecutorHost host, Func<ExecutorPin> pin, ExecutionId last, int partBytesMax)
+        : base(host, partBytesMax)
+    {
+        _factory = Files.Open(host.Engine);
+        _scratch = new PageScratch(_factory, new TemporaryBudget(long.MaxValue, host.Space));
+        _pages = new SpeculativePages(pin, last, _scratch);
+        _deltas = new DeltaWriter(_pages, partBytesMax);
+        _corruption = new CorruptionCheck(OpenToCheck, host.Time);
+    }
+
+    protected override void Prepare() => _pages.Refresh();
+
+    protected override void Pause() => _pages.Unpin();
+
+    protected override Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, in AppliedAt at)
+    {
+        SqlCommandKind kind = SqlCommandCodec.PeekOwnKind(command);
+        ExecutorConnection connection = _connection ??= Open();
+        (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
+        long schemaNumber = session.SchemaNumber;
+        _deltas.RowIds.Clear();
+        if (kind == SqlCommandKind.Vacuum)
+        {
+            Files.Replacement.Clear();
+            batch.VacuumTarget = TableShape.VacuumRenumbers(session.Connection) ? null : Files.Replacement.Path;
+        }
+
+        InjectFault?.Invoke();
+        byte[] result = connection.Apply(command, at);
+        session.ThrowIfFileFailed();
+        InjectFault?.Invoke();
+        if (batch.TakeVacuumed() || batch.HasIncoming)
+        {
+            return Replace(kind, result, isInPlace: kind == SqlCommandKind.Vacuum && batch.VacuumTarget is null);
+        }
+
+        batch.Commit(static _ => { });
+        session.Hooks.Leave();
+        session.ThrowIfFileFailed();
+        InjectFault?.Invoke();
+        if (kind == SqlCommandKind.Vacuum)
+        {
+            Files.Replacement.Clear();
+        }
+
+        DiscardIfRolledBack(command, result);
+        EffectsTraits traits =
+            (ChangesSettings(kind) ? EffectsTraits.ChangesSettings : EffectsTraits.None)
+            | (session.SchemaNumber != schemaNumber ? EffectsTraits.ChangesSchema : EffectsTraits.None)
+            | (connection.EngineConfig.TakeRefusal() ? EffectsTraits.RejectsEngine : EffectsTraits.None);
+        return _deltas.Write(id, result, traits) with
+        {
+            OmitsCommand = kind is SqlCommandKind.LoadPiece or SqlCommandKind.Part,
+            EndsExecutor = batch.Successor is not null,
+        };
+    }
+
+    protected override Execution Fail(ExecutionId id, ReadOnlyMemory<byte> command, SqlFailure failure)
+    {
+        // An account with limited access only receives results that are tagged with its name.
+        byte[] result = SqlAnswerCodec.EncodeFailure(failure);
+        return _deltas.WriteNothing(
+            id,
+            SqlWire.UserOf(command) is { } user ? SqlAnswerCodec.WithOwner(user, result) : result
+        );
+    }
+
+    protected override FileFailure FindFileFailure()
+    {
+        FileFailure scratch = base.FindFileFailure();
+        return new FileFailure(
+            scratch.SawFailure || _writerPages?.Factory.SawFailure == true,
+            scratch.IsOutOfSpace || _writerPages?.IsOutOfSpace == true,
+            _writerPages?.Failure ?? _checkedPages?.Failure
+        );
+    }
+
+    // The connection's cache and settings may include the discarded changes, so the next execution opens a new one.
+    protected override void Discard()
+    {
+        CloseConnection();
+        _pages.Discard();
+    }
+
+    protected override void Close()
+    {
+        CloseConnection();
+        _pages.Dispose();
+        _factory.Dispose();
+    }
+
+    private static bool ChangesSettings(SqlCommandKind kind) =>
+        kind
+            is SqlCommandKind.Accounts
+                or SqlCommandKind.TimeZone
+                or SqlCommandKind.DropTableCascade
+                or SqlCommandKind.Agree
+                or SqlCommandKind.Offer
+                or SqlCommandKind.Renew;
+
+    private ExecutorConnection Open()
+    {
+        _writerPages = new WriterPages(_factory, _pages.Overlay, _scratch);
+        _writerPages.Factory.Stop = Files.Stop;
+        var connection = new ExecutorConnection(_writerPages, Host, Files, _corruption);
+        connection.Session.Hooks.OpenIds = _deltas.RowIds;
+        return connection;
+    }
+
+    private void CloseConnection()
+    {
+        (ExecutorConnection? connection, _connection) = (_connection, null);
+        connection?.Dispose();
+        _writerPages?.Dispose();
+        (_writerPages, _checkedPages) = (null, null);
+    }
+
+    // Called after the transaction was rolled back, so the overlay holds the state before the request.
+    private SqliteConnection OpenToCheck()
+    {
+        // A check reads the whole database. Don't repeat it for every request that meets the same damage.
+        if (_corruption.Find() is { } damage)
+        {
+            throw new SqliteException(ResultCode.Corrupt, damage);
+        }
+
+        using ReaderPages pages = _checkedPages = new ReaderPages(_factory);
+        pages.Factory.Stop = Files.Stop;
+        pages.Show(_pages.Overlay, version: 1);
+        return pages.Open();
+    }
+
+    private Execution Replace(SqlCommandKind kind, byte[] result, bool isInPlace)
+    {
+        CloseConnection();
+        if (isInPlace)
+        {
+            return ReplacementParts.Begin(_pages.Overlay, owner: null, ReplacementCause.Vacuum, result, PartBytesMax);
+        }
+
+        _pages.Discard();
+        return ReplaceWithFile(
+            kind switch
+            {
+                SqlCommandKind.Vacuum => ReplacementCause.Vacuum,
+                SqlCommandKind.Renew => ReplacementCause.EngineChange,
+                _ => ReplacementCause.Load,
+            },
+            result
+        );
+    }
+
+    // SQLite doesn't restore free pages in a rollback, so the rows of a failed request would reach the log. The
+    // connection stays open: it only caches free pages that differ, and never depends on their contents.
+    private void DiscardIfRolledBack(ReadOnlyMemory<byte> command, byte[] result)
+    {
+        if (
+            _pages.Overlay.IsModified
+            && (SqlAnswerCodec.FindFailure(result) is not null || SqlCommandCodec.StandsAlone(command))
+            && FreePages.AreAllThatChanged(_pages.Overlay)
+        )
+        {
+            _pages.Discard();
+        }
+    }
+}
