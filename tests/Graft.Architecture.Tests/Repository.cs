@@ -14,7 +14,16 @@ internal static class Repository
         ["Graft.Storage"] = ["Graft.Consensus"],
         ["Graft.Network"] = ["Graft.Consensus"],
         ["Graft"] = ["Graft.Network", "Graft.Storage", "Graft.Consensus"],
-        ["Graft.Archive"] = ["Graft.Sqlite", "Graft.Sql", "Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
+        ["Graft.Archive"] =
+        [
+            "Graft.Sqlite",
+            "Graft.Pages",
+            "Graft.Sql",
+            "Graft",
+            "Graft.Network",
+            "Graft.Storage",
+            "Graft.Consensus",
+        ],
         ["Graft.AspNetCore"] = ["Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.Client"] = ["Graft.Network", "Graft.Consensus"],
         ["Graft.Console"] = [],
@@ -39,6 +48,7 @@ internal static class Repository
             "Graft.Console",
             "Graft.Grpc",
             "Graft.Sqlite",
+            "Graft.Pages",
             "Graft.Sql",
             "Graft",
             "Graft.Network",
@@ -55,13 +65,15 @@ internal static class Repository
             "Graft.Storage",
             "Graft.Consensus",
         ],
-        ["Graft.Sqlite"] = ["Graft.Sql", "Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
+        ["Graft.Pages"] = ["Graft.Storage", "Graft.Consensus"],
+        ["Graft.Sqlite"] = ["Graft.Pages", "Graft.Sql", "Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.Server"] =
         [
             "Graft.Archive",
             "Graft.Console",
             "Graft.Grpc",
             "Graft.Sqlite",
+            "Graft.Pages",
             "Graft.Sql",
             "Graft",
             "Graft.Network",
@@ -76,6 +88,7 @@ internal static class Repository
             "Graft.Console",
             "Graft.Grpc",
             "Graft.Sqlite",
+            "Graft.Pages",
             "Graft.Sql",
             "Graft",
             "Graft.Network",
@@ -89,6 +102,7 @@ internal static class Repository
             "Graft.Data.Core",
             "Graft.Client",
             "Graft.Sqlite",
+            "Graft.Pages",
             "Graft.Sql",
             "Graft",
             "Graft.Network",
@@ -101,6 +115,7 @@ internal static class Repository
             "Graft.Data.Core",
             "Graft.Client",
             "Graft.Sqlite",
+            "Graft.Pages",
             "Graft.Sql",
             "Graft",
             "Graft.Network",
@@ -116,6 +131,7 @@ internal static class Repository
             "Graft.Grpc",
             "Graft.Client",
             "Graft.Sqlite",
+            "Graft.Pages",
             "Graft.Sql",
             "Graft",
             "Graft.Network",
@@ -267,6 +283,20 @@ internal static class Repository
             ".",
         ],
         ["Graft.DatabasePages"] = ["Commands", "Catalog", "Files", "Images", "Store", ".", "Writing"],
+        ["Graft.Pages"] =
+        [
+            ".",
+            "Files",
+            "Deltas",
+            "Overlays",
+            "Formats",
+            "Storage",
+            "Journal",
+            "Versions",
+            "Writing",
+            "Maintenance",
+            "Store",
+        ],
         ["Graft.Programs"] = ["Forwarding", "Links", "Running", "Commands", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
@@ -315,13 +345,14 @@ internal static class Repository
     internal static string[] SeenBy(string project) => Arrows.TryGetValue(project, out string[]? seen) ? seen : [];
 
     /// <summary>
-    /// Returns the namespace of a project's types. Projects that were split off keep their original namespace.
+    /// Returns the namespace of a project's types. Projects that were split off or renamed keep their namespace.
     /// </summary>
     internal static string NamespaceOf(string project) =>
         project switch
         {
             "Graft.Sql" => "Graft.Sqlite",
             "Graft.Data.Core" => "Graft.Data",
+            "Graft.Console" => "Graft.Pages",
             _ => project,
         };
 

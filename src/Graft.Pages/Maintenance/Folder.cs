@@ -1,0 +1,219 @@
+using System.Runtime.InteropServices;
+using Graft.Storage;
+
+namespace Graft.Pages;
+
+/// <summary>
+/// Frees disk space: moves pages from the journal into the base files, and deletes retired generations. Not
+/// thread-safe.
+/// </summary>
+/// <remarks>
+/// A fold up to version V overwrites only pages that have a frame up to V, and every reader, being at V or later, finds
+/// that frame first. So readers never see a page of a base file change, and recovery ignores a torn one.
+/// </remarks>
+internal sealed class Folder(StoreParts parts)
+{
+    private const int RunBytes = 256 << 10;
+    private const long WritebackBytes = 4 << 20;
+
+    private byte[]? _run;
+
+    /// <summary>Folds all segments that are durable and that no pin needs, if that frees enough.</summary>
+    internal void Run(long footprintMin)
+    {
+        long oldest = Math.Min(parts.Flusher.Version, parts.Versions.FindOldest());
+        while (parts.Generations.TakeRetired(oldest) is { } retired)
+        {
+            Delete(retired);
+        }
+
+        // The head of the next segment must be durable, because recovery will start there.
+        uint end = parts.Flusher.Segment;
+        ReadOnlySpan<Segment> segments = parts.Index.Segments;
+        int count = 0;
+        long footprint = 0;
+        while (segments[count].Number < end && (segments[count].LastState.Version <= oldest || Planted.FoldIgnoresPins))
+        {
+            footprint += segments[count++].Footprint;
+        }
+
+        if (count > 0 && footprint >= footprintMin)
+        {
+            Fold(segments[..count]);
+        }
+    }
+
+    private void Fold(ReadOnlySpan<Segment> segments)
+    {
+        StoreState state = segments[^1].LastState;
+        Dictionary<ulong, List<(uint Page, ulong Link)>> changes = CollectChanges(segments, state);
+        foreach (FileState file in state.Files)
+        {
+            if (parts.Generations.Find(file.Generation) is { } generation && !IsFolded(generation, file, changes))
+            {
+                FoldFile(generation, file, CollectionsMarshal.AsSpan(changes[file.Generation]), segments);
+            }
+        }
+
+        parts.Flusher.StartAt(segments[^1].Number + 1);
+        parts.Index.RemoveOldest(segments.Length);
+        foreach (Segment segment in segments)
+        {
+            segment.Dispose();
+        }
+
+        foreach (Segment segment in segments)
+        {
+            parts.Directory.Delete(StoreNames.Segment(segment.Number));
+        }
+    }
+
+    private static bool IsFolded(
+        Generation generation,
+        FileState file,
+        Dictionary<ulong, List<(uint, ulong)>> changes
+    ) => changes[file.Generation].Count == 0 && generation.Pages.Length == file.Bytes;
+
+    // Lists the frames of each file in the state, ordered by page and then by age.
+    private static Dictionary<ulong, List<(uint Page, ulong Link)>> CollectChanges(
+        ReadOnlySpan<Segment> segments,
+        StoreState state
+    )
+    {
+        var changes = state.Files.ToDictionary(static file => file.Generation, static _ => new List<(uint, ulong)>());
+        foreach (Segment segment in segments)
+        {
+            foreach (int slot in segment.Frames.LiveSlots())
+            {
+                ref readonly Frame frame = ref segment.Frames[slot];
+                changes.GetValueOrDefault(frame.Generation)?.Add((frame.Page, Frame.Link(segment.Number, slot)));
+            }
+        }
+
+        foreach (List<(uint, ulong)> frames in changes.Values)
+        {
+            frames.Sort();
+        }
+
+        return changes;
+    }
+
+    private void FoldFile(
+        Generation generation,
+        FileState file,
+        Span<(uint Page, ulong Link)> frames,
+        ReadOnlySpan<Segment> segments
+    )
+    {
+        // Keep the newest frame of each page that still exists.
+        int count = 0;
+        for (int i = 0; i < frames.Length && frames[i].Page <= file.PageCount; i++)
+        {
+            if (i + 1 == frames.Length || frames[i + 1].Page != frames[i].Page)
+            {
+                frames[count++] = frames[i];
+            }
+        }
+
+        WritePages(generation, frames[..count], segments);
+        WriteHashes(generation, frames[..count]);
+        generation.SetPageCount(file.PageCount);
+        if (!Planted.FoldedPagesNotFlushed)
+        {
+            generation.Flush();
+        }
+    }
+
+    private void WritePages(
+        Generation generation,
+        ReadOnlySpan<(uint Page, ulong Link)> frames,
+        ReadOnlySpan<Segment> segments
+    )
+    {
+        byte[] run = _run ??= new byte[RunBytes];
+        int runBytes = 0;
+        long writebackOffset = 0;
+        long writebackBytes = 0;
+        for (int i = 0; i < frames.Length; i++)
+        {
+            (uint page, ulong link) = frames[i];
+            Segment segment = segments[(int)(Frame.SegmentOf(link) - segments[0].Number)];
+            ref readonly Frame frame = ref segment.Frames[Frame.SlotOf(link)];
+            var location = new PageLocation(link, segment, frame.Offset, frame.Hash);
+            if (!PageReader.TryReadAt(generation, page, location, run.AsSpan(runBytes, generation.PageSize)))
+            {
+                throw parts.Reader.Damaged(generation, page, segment);
+            }
+
+            generation.Hashes[page] = frame.Hash;
+            runBytes += generation.PageSize;
+            if (runBytes < RunBytes && i + 1 < frames.Length && frames[i + 1].Page == page + 1)
+            {
+                continue;
+            }
+
+            parts.Health.ThrowIfUnusable();
+            long end = generation.OffsetOf(page) + generation.PageSize;
+            generation.Pages.Write(run.AsSpan(0, runBytes), end - runBytes);
+            writebackBytes += runBytes;
+            runBytes = 0;
+            if (writebackBytes >= WritebackBytes)
+            {
+                generation.Pages.BeginFlush(writebackOffset, end - writebackOffset);
+                (writebackOffset, writebackBytes) = (end, 0);
+            }
+        }
+    }
+
+    // Nearby hashes are written with one call, together with the unchanged hashes between them.
+    private static void WriteHashes(Generation generation, ReadOnlySpan<(uint Page, ulong Link)> frames)
+    {
+        for (int start = 0, end = 0; start < frames.Length; start = end)
+        {
+            while (end < frames.Length && frames[end].Page - frames[start].Page < PageTable.ChunkPages)
+            {
+                end++;
+            }
+
+            generation.WriteHashes(frames[start].Page, frames[end - 1].Page - frames[start].Page + 1);
+        }
+    }
+
+    private void Delete(RetiredGeneration retired)
+    {
+        if (retired.SetAside)
+        {
+            SetAside(retired);
+        }
+
+        parts.Generations.Remove(retired.Generation);
+        retired.Generation.DeleteFiles(parts.Directory);
+    }
+
+    // Completes the base file from the journal, so that it is a plain database file, and renames it.
+    private void SetAside(RetiredGeneration retired)
+    {
+        Generation generation = retired.Generation;
+        Span<byte> image = (_run ??= new byte[RunBytes]).AsSpan(0, generation.PageSize);
+        try
+        {
+            for (long number = 1; number <= retired.PageCount; number++)
+            {
+                uint page = (uint)number;
+                PageLocation location = parts.Index.Locate(generation, page, retired.Version - 1);
+                if (location.Segment is not null && PageReader.TryReadAt(generation, page, location, image))
+                {
+                    generation.Pages.Write(image, generation.OffsetOf(page));
+                }
+            }
+
+            generation.SetPageCount(retired.PageCount);
+            generation.Dispose();
+            parts.Directory.Rename(StoreNames.Base(generation.Number), StoreNames.Wrong);
+        }
+        catch (DiskException)
+        {
+            // The copy serves only for diagnosis, so losing it must not stop the store.
+        }
+    }
+}

@@ -1,0 +1,160 @@
+#pragma warning disable RS0030 // This class runs a thread on the real clock. Simulations run inline, without either.
+
+using Graft.Storage;
+
+namespace Graft.Pages;
+
+/// <summary>Runs flushes, folds and scrubbing on a background thread, or inline. Thread-safe.</summary>
+internal sealed class StoreMaintenance : IDisposable
+{
+    // Releasing a pin wakes nobody, to stay cheap, so the thread looks for work at this interval.
+    private const int TickMilliseconds = 1000;
+    private const long ScrubPauseMilliseconds = 60 * 60 * 1000;
+
+    private readonly StoreParts _parts;
+    private readonly Folder _folder;
+    private readonly Lock _folding = new();
+    private readonly object _signal = new();
+    private readonly Thread? _thread;
+    private bool _isSignaled;
+    private bool _isFlushDue;
+    private bool _isSpaceShort;
+
+    internal StoreMaintenance(StoreParts parts)
+    {
+        (_parts, _folder, Scrubber) = (parts, new Folder(parts), new Scrubber(parts.Versions));
+        if (!parts.Options.Inline)
+        {
+            _thread = new Thread(RunThread) { Name = "Graft page store", IsBackground = true };
+            _thread.UnsafeStart();
+        }
+    }
+
+    internal Scrubber Scrubber { get; }
+
+    /// <summary>Waits for the thread to exit. The store must have been closed, which ends a running fold.</summary>
+    public void Dispose()
+    {
+        Signal();
+        _thread?.Join();
+    }
+
+    /// <summary>Starts a flush, followed by a fold if one is due.</summary>
+    internal void RequestFlush()
+    {
+        Volatile.Write(ref _isFlushDue, true);
+        Wake();
+    }
+
+    /// <summary>Starts to fold as much as possible, because the disk is full.</summary>
+    internal void RequestSpace()
+    {
+        Volatile.Write(ref _isSpaceShort, true);
+        RequestFlush();
+    }
+
+    /// <summary>Does the work of the thread's periodic check, if there is no thread.</summary>
+    internal void Poll()
+    {
+        if (_thread is null)
+        {
+            RunOnce();
+        }
+    }
+
+    /// <summary>
+    /// Folds as much as possible on the calling thread. Does nothing if that needs unavailable space.
+    /// </summary>
+    internal void FoldNow() => TryFold(0);
+
+    private void Wake()
+    {
+        Signal();
+        Poll();
+    }
+
+    private void Signal()
+    {
+        lock (_signal)
+        {
+            _isSignaled = true;
+            Monitor.Pulse(_signal);
+        }
+    }
+
+    private void RunOnce()
+    {
+        if (Interlocked.Exchange(ref _isFlushDue, false))
+        {
+            try
+            {
+                _parts.Flusher.Flush();
+            }
+            catch (DiskException failure) when (StoreDirectory.IsFull(failure))
+            {
+                Volatile.Write(ref _isFlushDue, true);
+            }
+        }
+
+        TryFold(Interlocked.Exchange(ref _isSpaceShort, false) ? 0 : _parts.Options.FoldBytes);
+    }
+
+    private void TryFold(long footprintMin)
+    {
+        lock (_folding)
+        {
+            try
+            {
+                _parts.Health.ThrowIfUnusable();
+                _folder.Run(footprintMin);
+            }
+            catch (DiskException failure) when (StoreDirectory.IsFull(failure))
+            {
+                // The journal still holds every page, and a later fold starts over.
+            }
+            catch (DiskException failure)
+            {
+                throw _parts.Health.Fail(failure);
+            }
+        }
+    }
+
+    private void RunThread()
+    {
+        long scrubBytes = _parts.Options.ScrubBytesPerSecond;
+        long scrubAt = scrubBytes > 0 ? Environment.TickCount64 + ScrubPauseMilliseconds : long.MaxValue;
+        try
+        {
+            while (WaitForWork())
+            {
+                RunOnce();
+                if (Environment.TickCount64 >= scrubAt)
+                {
+                    long pause = Scrubber.Step(scrubBytes) ? ScrubPauseMilliseconds : TickMilliseconds;
+                    scrubAt = Environment.TickCount64 + pause;
+                }
+            }
+        }
+#pragma warning disable CA1031 // An exception on this thread would end the process. The store's next call throws it.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            // Has no effect if the store has already failed or was closed.
+            _parts.Health.Stop(failure);
+        }
+    }
+
+    private bool WaitForWork()
+    {
+        lock (_signal)
+        {
+            if (!_isSignaled)
+            {
+                Monitor.Wait(_signal, TickMilliseconds);
+            }
+
+            _isSignaled = false;
+            return _parts.Health.IsUsable;
+        }
+    }
+}
