@@ -13,6 +13,9 @@ internal sealed class ArchiveException(ArchiveError error, string message, Excep
     /// <summary>For <see cref="ArchiveError.WrongKey"/>, how the object and the available keys differ.</summary>
     internal KeyMismatch Mismatch { get; init; }
 
+    /// <summary>Whether a service responded that the failure is temporary, so its address is right.</summary>
+    internal bool IsTemporaryResponse { get; init; }
+
     /// <summary>Whether the error concerns only <see cref="Object"/>, so that other objects may be readable.</summary>
     internal bool IsOfObject =>
         Object is not null

@@ -85,7 +85,7 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
         (ArchiveError error, string message) = exception is AmazonServiceException { StatusCode: not 0 } response
             ? OfResponse(response)
             : (ArchiveError.Away, $"{Host} is unreachable. Check the network and the endpoint. {Root(exception)}");
-        return new(error, message, exception) { Object = name };
+        return new(error, message, exception) { Object = name, IsTemporaryResponse = error == ArchiveError.Slow };
     }
 
     internal ArchiveException TooSlow(string name, TimeSpan timeout, Exception exception) =>

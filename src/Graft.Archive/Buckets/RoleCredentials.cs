@@ -64,13 +64,48 @@ internal sealed class RoleCredentials(string? region, Func<string, string?> envi
     private static bool IsExpected(Exception exception) =>
         exception is AmazonClientException or AmazonServiceException or InvalidOperationException or ArgumentException;
 
-    private static ArchiveException Explain(Exception exception) =>
-        new(
+    private static ArchiveException Explain(Exception exception)
+    {
+        const string Failed = "Could not obtain AWS credentials for the archive.";
+        string detail = exception.GetBaseException().Message.ReplaceLineEndings(" ").Trim();
+
+        // The SDK wraps the error of the credential service.
+        for (Exception? cause = exception; cause is not null; cause = cause.InnerException)
+        {
+            if (cause is AmazonServiceException response && IsTemporary(response))
+            {
+                return new(ArchiveError.Slow, $"{Failed} The service is temporarily unavailable. {detail}", exception)
+                {
+                    IsTemporaryResponse = true,
+                };
+            }
+
+            if (cause is HttpRequestException or HttpIOException or TimeoutException or OperationCanceledException)
+            {
+                return new(
+                    ArchiveError.Away,
+                    $"{Failed} The service is unreachable. Check the network. {detail}",
+                    exception
+                );
+            }
+        }
+
+        return new(
             ArchiveError.Refused,
-            "Could not obtain AWS credentials for the archive. Check the IAM role of this machine, task or pod. "
-                + exception.GetBaseException().Message.ReplaceLineEndings(" ").Trim(),
+            $"{Failed} Check the IAM role of this machine, task or pod. {detail}",
             exception
         );
+    }
+
+    // STS reports throttling and an unreachable identity provider with status 400
+    // (https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html).
+    private static bool IsTemporary(AmazonServiceException response) =>
+        (int)response.StatusCode is >= 500 or 408 or 429
+        || response.ErrorCode
+            is "IDPCommunicationError"
+                or "Throttling"
+                or "ThrottlingException"
+                or "RequestLimitExceeded";
 
     private AWSCredentials Resolve()
     {

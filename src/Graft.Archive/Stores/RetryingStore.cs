@@ -46,7 +46,11 @@ internal sealed class RetryingStore(IArchiveStore inner, TimeProvider time) : IA
                 _hasResponded = true;
                 return result;
             }
-            catch (ArchiveException exception) when (_hasResponded && attempt < AttemptsMax && IsTransient(exception))
+            catch (ArchiveException exception)
+                when ((_hasResponded || exception.IsTemporaryResponse)
+                    && attempt < AttemptsMax
+                    && IsTransient(exception)
+                )
             {
                 await Task.Delay(FirstPause * (1 << (attempt - 1)), time, cancellation);
             }

@@ -7,6 +7,12 @@ namespace Graft.Archive.Tests;
 /// <summary>Tests the differences between S3-compatible services, and their transient failures.</summary>
 public sealed class StoreVariantTests
 {
+    private const string RoleResponse =
+        "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>"
+        + "<AccessKeyId>temporary</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
+        + "<SessionToken>session</SessionToken><Expiration>2999-01-01T00:00:00Z</Expiration>"
+        + "</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>";
+
     private static readonly BucketUrl Url = new("acme", "", "eu-central-1", ScriptedStorage.Endpoint, null);
     private static readonly byte[] Content = Sample.Bytes(10_000, seed: 1);
 
@@ -185,10 +191,7 @@ public sealed class StoreVariantTests
             {
                 Content = ScriptedStorage.Xml(
                     isTrusted
-                        ? "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>"
-                            + "<AccessKeyId>temporary</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
-                            + "<SessionToken>session</SessionToken><Expiration>2999-01-01T00:00:00Z</Expiration>"
-                            + "</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>"
+                        ? RoleResponse
                         : "<ErrorResponse><Error><Code>AccessDenied</Code><Message>No</Message></Error></ErrorResponse>"
                 ),
             };
@@ -208,6 +211,44 @@ public sealed class StoreVariantTests
         {
             Assert.Contains("Check the IAM role", failed!.Message, StringComparison.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData(400, "IDPCommunicationError", true)]
+    [InlineData(501, "InternalFailure", true)]
+    [InlineData(403, "AccessDenied", false)]
+    public async Task A_restore_retries_only_a_temporary_error_of_STS(int status, string code, bool isRetried)
+    {
+        // The SDK may repeat a request twice on its own, after a pause in real time.
+        const int Failures = 3;
+        string file = Path.GetTempFileName();
+        await File.WriteAllTextAsync(file, "pod-token", Sample.Token);
+        _environment.Clear();
+        _environment["AWS_WEB_IDENTITY_TOKEN_FILE"] = file;
+        _environment["AWS_ROLE_ARN"] = "arn:aws:iam::111122223333:role/graft";
+        _environment["AWS_ENDPOINT_URL_STS"] = ScriptedStorage.Endpoint;
+        int exchanges = 0;
+        var storage = new ScriptedStorage(request =>
+            request.Method != HttpMethod.Post ? Page(false, "")
+            : ++exchanges > Failures ? new(HttpStatusCode.OK) { Content = ScriptedStorage.Xml(RoleResponse) }
+            : new((HttpStatusCode)status)
+            {
+                Content = ScriptedStorage.Xml($"<ErrorResponse><Error><Code>{code}</Code></Error></ErrorResponse>"),
+            }
+        );
+        using var store = new RetryingStore(
+            Open(storage, Url with { Credentials = BucketUrl.MachineCredentials }),
+            new HastyTime(TimeSpan.MaxValue)
+        );
+
+        Exception? failed = await Record.ExceptionAsync(() => store.ListAsync("", "", Sample.Token));
+        File.Delete(file);
+
+        Assert.Equal(
+            isRetried ? null : ArchiveError.Refused,
+            failed is null ? null : Assert.IsType<ArchiveException>(failed).Error as ArchiveError?
+        );
+        Assert.Equal(isRetried ? Failures + 1 : 1, exchanges);
     }
 
     private static bool IsConditional(HttpRequestMessage request) => request.Headers.Contains("If-None-Match");
