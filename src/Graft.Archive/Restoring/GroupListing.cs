@@ -15,6 +15,11 @@ internal sealed record GroupListing(
     /// <summary>The remedy for an object that makes the archive appear to have lost writes.</summary>
     internal const string StrayAdvice = "If this cluster didn't write that object, move the object out of the archive.";
 
+    /// <summary>
+    /// The number of segments that a leader uploads in parallel, and that can thus arrive in any order.
+    /// </summary>
+    internal const int UploadsAtOnce = 4;
+
     /// <summary>The group's heartbeats, listed no later than the other objects.</summary>
     internal IReadOnlyList<HeartbeatName> Heartbeats { get; init; } = [];
 
@@ -38,29 +43,56 @@ internal sealed record GroupListing(
         && (last < Histories[0].Known?.Last || FindLaterWrites(now) is { Error: ArchiveError.NotFound });
 
     /// <summary>
-    /// Omits the objects after the newest restore point, if that point includes everything that an earlier listing
+    /// Returns the first entry of a gap in the log that a running leader may be about to fill: a gap before the last
+    /// few segments, or before a base snapshot that has overtaken the log. Null if there is none.
+    /// </summary>
+    internal LogIndex? FindOpenGap()
+    {
+        if (Histories is not [{ Restorable: [var oldest, ..], Known: { } known } newest, ..])
+        {
+            return null;
+        }
+
+        // A snapshot can end with entries other than writes, which are archived only together with the next write.
+        bool isOvertaken = newest.Time > newest.Pieces.Max(static each => (DateTimeOffset?)each.Time);
+        return new IndexRange(oldest.First.Next, known.Last)
+            .Without(newest.Logged)
+            .Where(gap =>
+                newest.Pieces.Count(each => each.First > gap.Last) is var later
+                && later < UploadsAtOnce
+                && (later > 0 || isOvertaken)
+            )
+            .Min(static gap => (LogIndex?)gap.First);
+    }
+
+    /// <summary>
+    /// Omits the objects after the first range of restore points that reaches everything that an earlier listing
     /// refers to. Such objects were uploaded after the earlier listing.
     /// </summary>
     internal GroupListing WithoutUploadsAfter(GroupListing earlier)
     {
         IEnumerable<LogIndex?> claimed =
         [
-            .. earlier.Histories.Select(static each => each.Known?.Last),
+            .. earlier.Histories.Take(1).Select(static each => each.Known?.Last),
             .. earlier.Histories.SelectMany(static each => each.Skips).Select(static each => each.Index.Next),
             .. earlier.Unfinished.Select(static each => each.Last.Index),
             .. earlier.Heartbeats.Select(static each => each.Index),
         ];
-        if (LastRestorable is not { } last || last < claimed.Max())
+        LogIndex? end = claimed.Max();
+        if (
+            Histories is not [var newest, ..]
+            || newest.Restorable.Where(range => !(range.Last < end)).Min(static range => (LogIndex?)range.Last)
+                is not { } last
+        )
         {
             return this;
         }
 
-        GroupHistory newest = Histories[0];
         var rest = new GroupHistory(
             newest.Group,
             newest.Epoch,
             newest.Pieces.Where(each => each.Last <= last),
-            newest.Bases,
+            newest.Bases.Where(each => each.Last <= last),
             [.. newest.Skips.Where(each => each.Index <= last)]
         );
         return new(

@@ -13,7 +13,10 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
     internal static readonly TimeSpan UploadPause = TimeSpan.FromSeconds(1.5);
 
     private const int ListingsMax = 3;
-    private const int UploadPausesMax = 4;
+
+    // The limits for pauses in a row in which no awaited segment arrives, and for all pauses of one listing.
+    private const int IdlePausesMax = 4;
+    private const int PausesMax = 80;
 
     // A command lists several times, but waits only once for an object that is really lost.
     private bool _hasGivenUp;
@@ -23,6 +26,9 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
     /// uploads segments and base snapshots in parallel, so they can arrive out of order.
     /// </summary>
     internal TimeProvider? UploadClock { get; init; }
+
+    /// <summary>Whether that wait also covers entries that a later base snapshot makes unnecessary.</summary>
+    internal bool NeedsWholeLog { get; init; }
 
     /// <summary>Lists the group's histories, newest epoch first.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the key is missing.</exception>
@@ -38,15 +44,24 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
         var reader = new InventoryReader(Store, Cluster, Keys.AcceptingPlain());
         GroupListing first = await ReadAsync(reader, cancellation);
         GroupListing listing = first;
-        for (int pauses = 0; UploadClock is { } time && !_hasGivenUp && listing.MayAwaitUpload(time.GetUtcNow()); )
+        for (int pauses = 0, idle = 0; UploadClock is { } time && !_hasGivenUp && MayAwaitUpload(listing); )
         {
+            LogIndex? gap = listing.FindOpenGap();
             await Task.Delay(UploadPause, time, cancellation);
             listing = (await ReadAsync(reader, cancellation)).WithoutUploadsAfter(first);
-            _hasGivenUp = ++pauses == UploadPausesMax && listing.MayAwaitUpload(time.GetUtcNow());
+            idle = listing.FindOpenGap() > gap ? 0 : idle + 1;
+            _hasGivenUp = (++pauses == PausesMax || idle == IdlePausesMax) && MayAwaitUpload(listing);
         }
 
         return listing;
     }
+
+    /// <summary>
+    /// Whether <see cref="ReadAsync(CancellationToken)"/> would wait for objects that a listing lacks.
+    /// </summary>
+    internal bool MayAwaitUpload(GroupListing listing) =>
+        UploadClock is { } time
+        && (listing.MayAwaitUpload(time.GetUtcNow()) || (NeedsWholeLog && listing.FindOpenGap() is not null));
 
     /// <summary>Finds the newest heartbeat that isn't dated in the future.</summary>
     /// <returns>Null if there is none, or if that heartbeat is unreadable or isn't authentic.</returns>

@@ -28,7 +28,14 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
         var found = new Queue<MatchedWrite>();
         long count = 0;
         DateTimeOffset? firstTime = null;
-        using var scan = new LogScan(source, Since.Year > 1 ? Since - PartsLead : Since);
+        using var scan = new LogScan(
+            source with
+            {
+                UploadClock = time,
+                NeedsWholeLog = true,
+            },
+            Since.Year > 1 ? Since - PartsLead : Since
+        );
         while (await scan.ReadAsync(cancellation) is { } entry)
         {
             cancellation.ThrowIfCancellationRequested();

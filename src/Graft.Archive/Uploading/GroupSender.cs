@@ -10,8 +10,6 @@ namespace Graft.Archive;
 /// </remarks>
 internal sealed class GroupSender
 {
-    private const int UploadsAtOnce = 4;
-
     // Limits the duration of one SealBacklogAsync call, so that the caller can observe progress.
     private static readonly TimeSpan RoundLength = TimeSpan.FromSeconds(10);
 
@@ -115,7 +113,7 @@ internal sealed class GroupSender
 
                 // Other members detect and fill only gaps between two segments, so the first segment must be stored
                 // before uploading in parallel.
-                if (next is null || sending.Count == (Progress.HasSealed ? UploadsAtOnce : 1))
+                if (next is null || sending.Count == (Progress.HasSealed ? GroupListing.UploadsAtOnce : 1))
                 {
                     (LogPart part, Task sent) = sending.Peek();
                     await sent;

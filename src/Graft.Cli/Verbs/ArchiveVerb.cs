@@ -66,20 +66,31 @@ internal static class ArchiveVerb
             // As in a restore, an unencrypted tail's table counts as part of the listing.
             var reader = new InventoryReader(archive.Store, cluster, archive.Keys.AcceptingPlain());
             Inventory found = await reader.ReadAsync(cancellation);
-            ArchiveException? later = GroupListing.Of(found, GraftNode.DefaultGroup).FindLaterWrites(time.GetUtcNow());
+            var listing = GroupListing.Of(found, GraftNode.DefaultGroup);
+            ArchiveException? later = listing.FindLaterWrites(time.GetUtcNow());
             if (found.Locked is { } locked && (later is not null || locked.Mismatch == KeyMismatch.NoKeys))
             {
                 throw locked;
             }
 
-            if (later is not null)
+            // Rule out an upload in progress, as a restore does.
+            var source = new GroupSource(archive.Store, archive.Keys, cluster, GraftNode.DefaultGroup)
             {
-                // Rule out an upload in progress, as a restore does.
-                var source = new GroupSource(archive.Store, archive.Keys, cluster, GraftNode.DefaultGroup)
+                UploadClock = time,
+                NeedsWholeLog = true,
+            };
+            if (later is not null || found.HasLostTails || source.MayAwaitUpload(listing))
+            {
+                listing = await source.ReadAsync(cancellation);
+                later = listing.FindLaterWrites(time.GetUtcNow());
+                found = found with
                 {
-                    UploadClock = time,
+                    Histories =
+                    [
+                        .. listing.Histories.Reverse(),
+                        .. found.Histories.Where(each => each.Group != source.Group),
+                    ],
                 };
-                later = (await source.ReadAsync(cancellation)).FindLaterWrites(time.GetUtcNow());
             }
 
             var groups = new List<(GroupHistory, IReadOnlyList<RestorePointRange>)>();

@@ -128,5 +128,5 @@ public sealed class WriteSearchTests : IDisposable
         );
 
     private Task<WriteSearchResult> SearchAsync(string text, DateTimeOffset since = default) =>
-        new WriteSearch(text, since).RunAsync(_archive.Source, _archive.Time, Sample.Token);
+        new WriteSearch(text, since).RunAsync(_archive.Source, new HastyTime(GroupSource.UploadPause), Sample.Token);
 }

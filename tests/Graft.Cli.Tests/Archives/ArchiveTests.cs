@@ -108,7 +108,7 @@ public sealed class ArchiveTests
             "--to",
             file
         );
-        TestTerminal listed = await new TestTerminal().ExpectAsync(8, "archive", server.Archive);
+        TestTerminal listed = await UploadWaitClock.NewTerminal().ExpectAsync(8, "archive", server.Archive);
         await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--before", $"{next + 1}", "--to", file);
 
         Assert.Contains($"the archive is missing entry {last + 1}, ", refused.Talk, StringComparison.Ordinal);
@@ -165,6 +165,56 @@ public sealed class ArchiveTests
 
         Assert.Contains("The newest writes can't be restored", listed.Out, StringComparison.Ordinal);
         Assert.Equal("ada", Buyers(file));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Listing_and_searching_wait_while_a_backlog_arrives(bool isSearch, bool isOvertaken)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Orders);
+        await server.SealAsync();
+        foreach (string buyer in (string[])["ada", "bob", "cy", "dee"])
+        {
+            await server.WriteAsync($"INSERT INTO orders(buyer) VALUES ('{buyer}')");
+            await server.SealAsync();
+        }
+
+        if (isOvertaken)
+        {
+            await server.KeepBaseAsync();
+        }
+
+        // Either a snapshot or the last segment has arrived first. The other segments arrive at every third pause.
+        string log = Assert.Single(Directory.GetDirectories(server.Archive, "log", SearchOption.AllDirectories));
+        var late = new Queue<(string Path, byte[] Content)>(
+            Directory
+                .GetFiles(log)
+                .Order(StringComparer.Ordinal)
+                .Skip(1)
+                .Take(isOvertaken ? 4 : 3)
+                .Select(static path => (path, File.ReadAllBytes(path)))
+        );
+        late.ToList().ForEach(static segment => File.Delete(segment.Path));
+        int pauses = 0;
+        TestTerminal terminal = UploadWaitClock.NewTerminal(() =>
+        {
+            if (++pauses % 3 == 0 && late.TryDequeue(out (string Path, byte[] Content) segment))
+            {
+                File.WriteAllBytes(segment.Path, segment.Content);
+            }
+        });
+
+        await terminal.ExpectAsync(
+            0,
+            isSearch ? ["archive", "find", server.Archive, "cy"] : ["archive", server.Archive]
+        );
+
+        Assert.Empty(late);
+        Assert.Contains(isSearch ? "INSERT" : "all", terminal.Out, StringComparison.Ordinal);
     }
 
     [Theory]
