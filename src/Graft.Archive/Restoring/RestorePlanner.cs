@@ -8,10 +8,13 @@ namespace Graft.Archive;
 /// <param name="now">The current time.</param>
 internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing listing, DateTimeOffset now)
 {
-    private readonly LogIndex? _end = listing.Histories.Max(static history => history.Known?.Last);
+    // Only the newest epoch determines the end, so a verifier needn't list the earlier ones.
+    private readonly GroupHistory? _newest = listing.Histories.FirstOrDefault(static each => each.Known is not null);
     private readonly ArchiveException? _laterWrites = listing.FindLaterWrites(now);
 
     private bool IsNewest => restorePoint == RestorePoint.Newest;
+
+    private LogIndex? End => _newest?.Known?.Last;
 
     /// <summary>Finds the objects to read.</summary>
     /// <param name="histories">The usable objects, newest epoch first.</param>
@@ -26,11 +29,11 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
         ArchiveException? cause
     )
     {
-        RestorePoint goal = IsNewest && _end is { } end ? RestorePoint.After(end) : restorePoint;
+        RestorePoint goal = IsNewest && End is { } end ? RestorePoint.After(end) : restorePoint;
         if (reached is not null && Array.Find(histories, each => each.Epoch == reached.Name.Epoch) is { } same)
         {
             var rest = new GroupHistory(same.Group, same.Epoch, same.Pieces, [reached], same.Skips);
-            if (goal.PlanIn(rest).Plan is { } further && further.Base == reached && !LacksEnd(further))
+            if (goal.PlanIn(rest).Plan is { } further && further.Base == reached && !LacksEnd(same, further))
             {
                 return (same, further, CanResume: true);
             }
@@ -42,12 +45,12 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
             result = goal.PlanIn(history);
             if (result.Plan is { } plan)
             {
-                if (!LacksEnd(plan))
+                if (!LacksEnd(history, plan))
                 {
                     return (history, plan, CanResume: false);
                 }
 
-                var lost = new IndexRange(plan.Last.Next, LogIndex.Max(plan.Last.Next, _end ?? default));
+                var lost = new IndexRange(plan.Last.Next, LogIndex.Max(plan.Last.Next, End ?? default));
                 throw Unavailable(
                     histories,
                     new(null, RestoreObstacle.Missing, new(lost, [], null, null)),
@@ -67,8 +70,8 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
     }
 
     // Returns whether a plan that is meant to include all archived writes would leave some out.
-    private bool LacksEnd(RestorePlan plan) =>
-        (IsNewest || plan.IsEnd) && (plan.Last < _end || _laterWrites is not null);
+    private bool LacksEnd(GroupHistory history, RestorePlan plan) =>
+        (IsNewest || plan.IsEnd) && (history.Epoch != _newest?.Epoch || plan.Last < End || _laterWrites is not null);
 
     private Exception Unavailable(
         GroupHistory[] histories,

@@ -3,8 +3,9 @@ using Graft.Consensus;
 namespace Graft.Archive;
 
 /// <summary>
-/// A listing of one group's objects in one epoch, and of the tails. A partial listing starts at the <i>chain</i>: the
-/// base snapshot and the log objects that restore the newest point. Its cost is independent of the older history.
+/// A listing of one group's objects in the cluster's epoch and in later ones, and of the tails. A partial listing
+/// starts at the <i>chain</i>: the base snapshot and the log objects that restore the newest point. Its cost is
+/// independent of the older history.
 /// </summary>
 internal sealed class ChainListing
 {
@@ -15,10 +16,14 @@ internal sealed class ChainListing
 
     private readonly Dictionary<string, StoredObject> _byName = new(StringComparer.Ordinal);
 
-    private ChainListing(List<StoredObject> permanent, List<StoredObject> tails, bool isFull)
+    private ChainListing(List<StoredObject> ofGroup, string epoch, List<StoredObject> tails, bool isFull)
     {
-        (Permanent, Tails, IsFull) = (permanent, [.. tails.TakeLast(TailsMax)], isFull);
-        Count = permanent.Count + tails.Count;
+        ILookup<int, StoredObject> byEpoch = ofGroup.ToLookup(each =>
+            Math.Sign(string.CompareOrdinal(each.Name, 0, epoch, 0, epoch.Length))
+        );
+        (Permanent, OfLaterEpochs) = ([.. byEpoch[0]], [.. byEpoch[1]]);
+        (Tails, IsFull) = ([.. tails.TakeLast(TailsMax)], isFull);
+        (CountOfGroup, Count) = (ofGroup.Count, ofGroup.Count + tails.Count);
         foreach (StoredObject each in Permanent.Concat(Tails))
         {
             _byName[each.Name] = each;
@@ -28,6 +33,9 @@ internal sealed class ChainListing
     /// <summary>The base snapshot parts, heartbeats, sealed segments and skip markers, in name order.</summary>
     internal IReadOnlyList<StoredObject> Permanent { get; }
 
+    /// <summary>The group's objects in later epochs, which a restore would prefer to <see cref="Permanent"/>.</summary>
+    internal IReadOnlyList<StoredObject> OfLaterEpochs { get; }
+
     /// <summary>The newest tails, oldest first.</summary>
     internal IReadOnlyList<StoredObject> Tails { get; }
 
@@ -35,6 +43,9 @@ internal sealed class ChainListing
 
     /// <summary>The number of objects that the store returned.</summary>
     internal int Count { get; }
+
+    /// <summary>Like <see cref="Count"/>, but without the tails.</summary>
+    internal int CountOfGroup { get; }
 
     /// <param name="archive">The archive.</param>
     /// <param name="group">The group.</param>
@@ -57,24 +68,27 @@ internal sealed class ChainListing
             cancellation,
             start?.TailsAfter ?? ""
         );
-        string prefix = $"{ObjectName.OfGroup(archive.Cluster, group)}{NameText.Of(epoch.Value)}/";
+        string all = ObjectName.OfGroup(archive.Cluster, group);
+        string prefix = $"{all}{NameText.Of(epoch.Value)}/";
         if (start is null || start.ObjectsInAll < PageObjects)
         {
-            return new(await store.ListAllAsync(prefix, cancellation), tails, isFull: start is null);
+            return new(await store.ListAllAsync(all, cancellation), prefix, tails, isFull: start is null);
         }
 
-        // Names sort as base, heartbeat, log, skip. The last listing therefore includes the skip markers.
+        // Names sort as base, heartbeat, log, skip. The last listing therefore includes the skip markers, and later
+        // epochs.
         string bases = $"{prefix}{NameText.Base}/";
         return new(
             [
                 .. await store.ListAllAsync(bases, cancellation, $"{bases}{NameText.Of(start.Base.Value)}"),
                 .. await store.ListAllAsync($"{prefix}{NameText.Heartbeat}/", cancellation, start.HeartbeatsAfter),
                 .. await store.ListAllAsync(
-                    prefix,
+                    all,
                     cancellation,
                     $"{prefix}{NameText.Log}/{NameText.Of(start.Log.Value)}"
                 ),
             ],
+            prefix,
             tails,
             isFull: false
         );
@@ -87,7 +101,7 @@ internal sealed class ChainListing
 /// <param name="Base">The last entry of the chain's base snapshot, or zero if there is none.</param>
 /// <param name="Log">The first entry of the chain's first sealed segment, or a lower index.</param>
 /// <param name="TailsAfter">A name that sorts before the chain's tails.</param>
-/// <param name="ObjectsInAll">The number of permanent objects in the last full listing.</param>
+/// <param name="ObjectsInAll">The number of the group's objects in the last full listing.</param>
 internal sealed record ChainStart(LogIndex Base, LogIndex Log, string TailsAfter, int ObjectsInAll)
 {
     /// <summary>A name that sorts before the newest heartbeat, or empty.</summary>

@@ -56,57 +56,6 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
         return problem is null ? null : problem with { Markers = markers };
     }
 
-    /// <summary>Finds an unusable object that makes a restore assume that the newest writes are missing.</summary>
-    /// <param name="chain">The chain.</param>
-    /// <param name="listing">The listing.</param>
-    /// <param name="checks">The objects that were read.</param>
-    /// <param name="complete">The commit index if the chain contains all committed writes, or else null.</param>
-    /// <param name="now">The current time.</param>
-    internal static ChainProblem? FindObstacle(
-        RestoreChain chain,
-        ChainListing listing,
-        CheckedObjects checks,
-        LogIndex? complete,
-        DateTimeOffset now
-    )
-    {
-        // A restore can read which entries an unencrypted tail contains.
-        ArchiveException[] tails =
-        [
-            .. listing
-                .Tails.Select(each => checks.Find(each.Name)?.Error)
-                .OfType<ArchiveException>()
-                .Where(static each =>
-                    each is { Error: not ArchiveError.NotFound, Mismatch: not KeyMismatch.Unencrypted }
-                ),
-        ];
-        var seen = new GroupListing(
-            [chain.History],
-            tails,
-            [.. chain.Unfinished.Where(each => each.Last.Index <= complete)]
-        )
-        {
-            Heartbeats = [.. chain.Heartbeats.Where(each => each.Index <= complete || each.Index <= chain.Last)],
-        };
-        if (chain.Range is null || seen.FindLaterWrites(now) is not { } obstacle)
-        {
-            return null;
-        }
-
-        ChainProblem problem =
-            obstacle is { Error: ArchiveError.WrongKey, Object: { } name } && checks.Find(name) is { } locked
-                ? new(ChainProblemKind.Outdated, OfKey(locked))
-                : new(ChainProblemKind.Gap, $"A restore of the newest point would fail. {obstacle.Message}")
-                {
-                    ObsoleteTails =
-                        complete is not null
-                        && obstacle is { Error: ArchiveError.Damaged or ArchiveError.Unreadable, Object: { } tail }
-                            ? [tail]
-                            : [],
-                };
-        return problem with { IsSnapshotUseless = chain.BaseLast >= complete };
-    }
-
     /// <summary>Finds an object whose name claims an entry that the cluster hasn't committed.</summary>
     /// <remarks>Only the leader checks, because a follower may lag. Graft never deletes such an object.</remarks>
     internal static async Task<ChainProblem?> FindStrayAsync(
@@ -175,8 +124,8 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
         return new(kind, $"{state} {cause}");
     }
 
-    // Returns whether an object may have entries after the chain's end. Damage to other objects isn't the cause.
-    private static bool MayExtend(RestoreChain chain, string name) =>
+    /// <summary>Whether an object may have entries after the chain's end. Damage to others isn't the cause.</summary>
+    internal static bool MayExtend(RestoreChain chain, string name) =>
         ObjectName.Parse(name) switch
         {
             LogName log => log.Last > chain.Last,
@@ -185,7 +134,8 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
             _ => false,
         };
 
-    private static string OfKey(CheckedObject locked) =>
+    /// <summary>Describes an object that the current key can't decrypt.</summary>
+    internal static string OfKey(CheckedObject locked) =>
         $"{locked.Listed.Name} doesn't match this node's current encryption key. Start all nodes with the same "
         + "--archive-key. After a key change, the leader uploads a new base snapshot automatically.";
 }

@@ -213,7 +213,7 @@ internal sealed class GroupVerifier
 
         TimeSpan now = _clock.Now;
         TimeSpan changedAt = problem is null == before.Problem is null ? before.ChangedAt : now;
-        int objectsInAll = listing.IsFull ? listing.Permanent.Count : before.Start?.ObjectsInAll ?? 0;
+        int objectsInAll = listing.IsFull ? listing.CountOfGroup : before.Start?.ObjectsInAll ?? 0;
         Findings found = before with
         {
             At = now,
@@ -348,7 +348,7 @@ internal sealed class GroupVerifier
                         ? ChainProblem.OfMissing(found, chain, listing, _checks, _archive.Store.Location)
                     : ChainProblem.FindIn(chain, listing, _checks, _archive.Cluster)
                         ?? await ChainProblem.FindStrayAsync(listing, _group, cancellation)
-                        ?? ChainProblem.FindObstacle(
+                        ?? RestoreDecision.FindProblem(
                             chain,
                             listing,
                             _checks,
