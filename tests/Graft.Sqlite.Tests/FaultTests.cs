@@ -75,7 +75,7 @@ public sealed class FaultTests
                 + $"INSERT INTO g VALUES ('a'); {Many} INSERT INTO large SELECT zeroblob(1000) FROM n; ANALYZE"
         );
 
-        for (int fails = 0; fails < 20; fails++)
+        for (int fails = 0; fails < Graft.Testing.TestTier.Size(12, 30); fails++)
         {
             await database.ReopenAsync();
             int calls = 0;
