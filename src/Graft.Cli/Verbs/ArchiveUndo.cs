@@ -11,7 +11,7 @@ namespace Graft.Cli;
 /// <summary>
 /// <c>graft archive undo</c>: restores the rows that one write deleted or changed to the live database.
 /// </summary>
-internal static class ArchiveUndo
+internal static partial class ArchiveUndo
 {
     // Retries are needed because other clients can write between the comparison and the upload.
     private const int AttemptsMax = 10;
@@ -87,6 +87,7 @@ internal static class ArchiveUndo
             {
                 Library = run.SqliteLibrary,
                 History = history,
+                IsArchiving = isArchiving,
             };
             string? confirmed = null;
             var rejected = new HashSet<string>(StringComparer.Ordinal);
@@ -101,6 +102,7 @@ internal static class ArchiveUndo
                     cancellation
                 );
                 await CatchUpAsync(waits: isArchiving);
+                bool isCheckable = isArchiving && history.IsComplete;
                 history.IsCurrent &= attempt <= AttemptsWithProofMax;
                 UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
@@ -114,8 +116,20 @@ internal static class ArchiveUndo
                     return run.Typed.GetValue(dryRun) ? 0 : ExitCodeOf(plan, archive, entryIndex);
                 }
 
-                await ConfirmAsync(run, text, isGiven: text == confirmed || run.Typed.GetValue(yes), cancellation);
+                bool isConfirmed = text == confirmed || run.Typed.GetValue(yes);
+                await ConfirmAsync(run, text, isConfirmed, cancellation);
                 confirmed = text;
+                if (!isConfirmed && plan.Reverted.Count > 0 && attempt < AttemptsMax)
+                {
+                    // The prompt may have been open for a long time.
+                    await CatchUpAsync(waits: false);
+                    if (plan.FindRewritten(history).Count > 0)
+                    {
+                        run.Inform("a client has written rows of the plan; planning it again");
+                        continue;
+                    }
+                }
+
                 ulong index;
                 try
                 {
@@ -137,10 +151,20 @@ internal static class ArchiveUndo
                     continue;
                 }
 
-                string differences = Lines(
-                    plan.RecordOutcome(await ReadOutcomeAsync(run, connection, plan, index, cancellation))
-                        .Select(static row => $"{row.Table}: {row.Outcome}")
+                List<(string Table, string Outcome)> outcome = plan.RecordOutcome(
+                    await ReadOutcomeAsync(run, connection, plan, index, cancellation)
                 );
+                if (plan.Reverted.Count > 0 && source.Cluster == connection.Client.Cluster)
+                {
+                    bool isChecked = index > 0 && await ReplayUntilScriptAsync(index);
+                    outcome.AddRange(await CorrectAsync(run, connection, request, plan, sql, cancellation));
+                    if (isCheckable && !isChecked)
+                    {
+                        plan.RecordUnchecked();
+                    }
+                }
+
+                string differences = Lines(outcome.Select(static row => $"{row.Table}: {row.Outcome}"));
                 await run.Terminal.Data.WriteAsync(
                     run.IsJson
                         ? Json("Undone", write, plan, index)
@@ -148,6 +172,20 @@ internal static class ArchiveUndo
                             + $"{Words.Number(index)}\n"
                 );
                 return ExitCodeOf(plan, archive, entryIndex);
+            }
+
+            // A large script takes a while to reach the archive, so wait for as long as the replay advances.
+            async Task<bool> ReplayUntilScriptAsync(ulong script)
+            {
+                LogIndex last = await log.FindLastWriteAsync(script - 1, cancellation);
+                LogIndex reached;
+                do
+                {
+                    reached = replay.Applied.Index;
+                    await ArchiveFailure.CatchAsync(archive, () => later.CatchUpAsync(last, isArchiving, cancellation));
+                } while (!history.IsCurrent && replay.Applied.Index > reached);
+                progress.Clear();
+                return history.IsComplete;
             }
 
             // A backup reports only a lower bound of its index. A read after the backup gives an upper bound.

@@ -50,24 +50,36 @@ internal sealed class RowEvidence(UndoDatabase database, ComparedTable table, Wr
         && RowIdIn(table.After!, key) is { } rowId
         && _write.Inserted.ContainsKey(rowId);
 
-    /// <summary>
-    /// Whether a later write may have stored the same values in a changed row again. Adds an assumption to the plan if
-    /// the log doesn't show which rows were updated.
-    /// </summary>
-    internal bool IsRewritten(UndoRow row)
+    /// <summary>Describes a changed row, so that later entries can be checked for writes to it.</summary>
+    internal RevertedRow Track(UndoRow row) =>
+        new(
+            table.Name,
+            row.Name,
+            row.Key,
+            row.Changed,
+            RowIdIn(table.After!, row.Key),
+            table.Before.HasHiddenRowId,
+            row.IsRequired
+        );
+
+    /// <summary>Returns why a changed row is skipped although it still has the values of the write, or null.</summary>
+    internal string? FindRewrite(UndoRow row)
     {
-        if (_later is null || !_later.Assigns(row.Changed))
+        if (_later is not { IsWritten: true } || Track(row) is var tracked && !tracked.MayBeWrittenAfter(0, history))
         {
-            return false;
+            return null;
         }
 
-        long? rowId = history.IsVacuumed && table.Before.HasHiddenRowId ? null : RowIdIn(table.After!, row.Key);
-        if (rowId is null || _later.IsTruncated)
+        if (!tracked.IsTracked(history))
         {
-            table.Assumptions.Add($"no later write stored the same values again in {table.Name}");
+            return "a later write may have stored the same values again, and the log doesn't show in which rows";
         }
 
-        return rowId is { } known && _later.Rewrites.GetValueOrDefault(known).Count > 0;
+        // The hooks also report a script that was rolled back, and only the journal shows whether there was one.
+        bool isUndone =
+            history.UndoCount == journal.RunsSinceWrite
+            && _later.Rewrites.GetValueOrDefault(tracked.RowId!.Value) is { Count: 0, LastOfClient: > 0 };
+        return isUndone ? null : "it was modified by a later write";
     }
 
     /// <summary>Whether the write may have updated the row that had this key afterwards.</summary>

@@ -176,9 +176,9 @@ internal sealed class RowOwnership(
 
                 row.Skip("it was modified by a later write");
             }
-            else if (table.Evidence.IsRewritten(row))
+            else if (table.Evidence.FindRewrite(row) is { } rewrite)
             {
-                row.Skip("it was modified by a later write");
+                row.Skip(rewrite);
             }
         }
     }

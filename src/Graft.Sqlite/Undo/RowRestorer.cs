@@ -55,7 +55,7 @@ internal sealed class RowRestorer(
 
     // A table's ON CONFLICT clause could make a row replace another. OR ABORT prevents that but also overrides the
     // clauses in triggers, so use it only for such tables.
-    private static string OnConflict(ComparedTable table) =>
+    internal static string OnConflict(ComparedTable table) =>
         table.Now!.Sql.Contains("CONFLICT", StringComparison.OrdinalIgnoreCase) ? "OR ABORT " : "";
 
     // Alternating the direction resolves a shifted unique column in two passes.

@@ -9,6 +9,8 @@ internal sealed class TableHistory(byte[] sql)
 {
     private readonly List<string> _columns = ColumnsOf(sql);
     private readonly HashSet<string> _assigned = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _assignedByClients = new(StringComparer.Ordinal);
+    private bool _hasClientInserts;
     private byte[]? _sql = sql;
 
     /// <summary>Higher rowids aren't recorded.</summary>
@@ -23,8 +25,11 @@ internal sealed class TableHistory(byte[] sql)
     /// <summary>The rowids of updated rows, after the update.</summary>
     internal HashSet<long> Updated { get; } = [];
 
-    /// <summary>For each row, the number of later entries that updated it and weren't undone.</summary>
-    internal Dictionary<long, (int Count, ulong LastEntry)> Rewrites { get; } = [];
+    /// <summary>
+    /// For each row, the number of later entries that updated it and weren't undone, the last entry that updated it,
+    /// and the last such entry that isn't an undo.
+    /// </summary>
+    internal Dictionary<long, (int Count, ulong LastEntry, ulong LastOfClient)> Rewrites { get; } = [];
 
     /// <summary>Whether some rowids are missing, because there were too many.</summary>
     internal bool IsTruncated { get; set; }
@@ -46,6 +51,20 @@ internal sealed class TableHistory(byte[] sql)
 
     /// <summary>Whether any statement can update one of the columns, or the rowid.</summary>
     internal bool Assigns(string[] columns) => _assigned.Contains("\"rowid\"") || _assigned.Overlaps(columns);
+
+    /// <summary>Whether a statement other than an undo's can have stored these columns in any existing row.</summary>
+    /// <remarks>The authorizer reports a REPLACE only as an insert, so every insert counts.</remarks>
+    internal bool MayRewrite(string[] columns) => _hasClientInserts || _assignedByClients.Overlaps(columns);
+
+    /// <summary>Records an insert, or the assignment of a column, by a statement other than an undo's.</summary>
+    internal void RecordClientWrite(AuthorizerAction action, ReadOnlySpan<byte> column)
+    {
+        _hasClientInserts |= action == AuthorizerAction.Insert;
+        if (action == AuthorizerAction.Update)
+        {
+            _assignedByClients.Add(TableVersion.Column(Encoding.Latin1.GetString(column)));
+        }
+    }
 
     internal void RecordAssignment(ReadOnlySpan<byte> column) =>
         _assigned.Add(TableVersion.Column(Encoding.Latin1.GetString(column)));

@@ -14,6 +14,9 @@ internal sealed class UndoJournal
 {
     internal const string Table = "graft_undo";
 
+    /// <summary>The reason for skipping a row that a client wrote between the plan and the script.</summary>
+    internal const string ConcurrentWrite = "it was written during the undo";
+
     private readonly Dictionary<(string Table, string Row), (long? RowId, bool IsSaved)> _earlier = [];
     private readonly UndoDatabase _database;
     private readonly List<string> _laterWrites = [];
@@ -46,8 +49,10 @@ internal sealed class UndoJournal
         }
 
         string known = TableVersion.Read(database, After, Table) is null ? "" : $" EXCEPT {InsertsIn(After)}";
+        List<string[]> runs = [.. database.Texts(InsertsIn(Current) + known)];
+        RunsSinceWrite = runs.Count(static run => run[1].Length == 0);
         _withOlderRows.UnionWith(
-            from run in database.Texts(InsertsIn(Current) + known)
+            from run in runs
             where SqlLiteral.Of(run[0]) != _write && !_laterWrites.Contains(SqlLiteral.Of(run[0]))
             select run[1]
         );
@@ -58,6 +63,9 @@ internal sealed class UndoJournal
             _earlier[(row[0], row[1])] = (IntegerOf(row[2]), row[3] == "1");
         }
     }
+
+    /// <summary>The number of undos, of any write, that were committed after this write.</summary>
+    internal int RunsSinceWrite { get; }
 
     /// <summary>A condition for the journal rows of this run.</summary>
     internal string OfRun => $"entry={_write} AND run={Literal(_run)}";
@@ -169,7 +177,7 @@ internal sealed class UndoJournal
 
     /// <summary>Records a row as skipped if the preceding statement changed nothing.</summary>
     internal string SkipIfMissed(UndoRow row) =>
-        $"INSERT INTO {Table} SELECT {Head(row)},NULL,'it was written during the undo',0 WHERE changes()=0;\n";
+        $"INSERT INTO {Table} SELECT {Head(row)},NULL,'{ConcurrentWrite}',0 WHERE changes()=0;\n";
 
     /// <summary>Assigns consecutive new rowids to those of the rows whose rowid is in use.</summary>
     /// <param name="table">The table.</param>

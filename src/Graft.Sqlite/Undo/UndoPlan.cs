@@ -13,6 +13,12 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
     /// <summary>What the plan relies on although the log doesn't prove it.</summary>
     internal IReadOnlyList<string> Assumptions { get; init; } = [];
 
+    /// <summary>The changed rows that the script reverts. Their strings are raw (<see cref="RawText"/>).</summary>
+    internal IReadOnlyList<RevertedRow> Reverted { get; init; } = [];
+
+    /// <summary>The last log entry that the plan takes into account.</summary>
+    internal ulong LastEntry { get; init; }
+
     /// <summary>Whether there is a script to run.</summary>
     internal bool HasChanges => hasChanges;
 
@@ -22,6 +28,72 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
 
     /// <summary>Whether the undo restores everything that the write deleted or changed.</summary>
     internal bool IsComplete => tables.All(static table => table.Skipped.Count == 0 && table.Omission is null);
+
+    /// <summary>
+    /// Returns the reverted rows that clients may have written since the plan, except those that the script skipped.
+    /// </summary>
+    /// <param name="history">The evidence from which the plan was made, after observing further entries.</param>
+    internal List<RevertedRow> FindRewritten(WriteHistory history)
+    {
+        HashSet<(string, string)> skipped =
+        [
+            .. tables.SelectMany(static table => table.Skipped.Select(row => (table.Name, row.Row))),
+        ];
+        return
+        [
+            .. Reverted.Where(row =>
+                row.MayBeWrittenAfter(LastEntry, history)
+                && !skipped.Contains((RawText.Readable(row.Table), RawText.Readable(row.Name)))
+            ),
+        ];
+    }
+
+    /// <summary>Updates the plan after an <see cref="UndoCorrection"/>.</summary>
+    /// <param name="rewritten">The result of <see cref="FindRewritten"/>.</param>
+    /// <param name="corrected">The side table of each row that has the client's values again.</param>
+    /// <returns>The table and description of each rewritten row.</returns>
+    internal List<(string Table, string Outcome)> RecordCorrection(
+        IEnumerable<RevertedRow> rewritten,
+        IReadOnlyDictionary<RevertedRow, string> corrected
+    )
+    {
+        var differences = new List<(string, string)>();
+        foreach (
+            IGrouping<string, RevertedRow> rows in rewritten.GroupBy(static row => row.Table, StringComparer.Ordinal)
+        )
+        {
+            UndoTablePlan table = tables.First(each => each.Name == RawText.Readable(rows.Key));
+            foreach (RevertedRow row in rows.Where(corrected.ContainsKey))
+            {
+                table.Updated--;
+                table.SideTable = RawText.Readable(corrected[row]);
+                table.Skipped.Add((RawText.Readable(row.Name), UndoJournal.ConcurrentWrite));
+                differences.Add((table.Name, $"skipped: {RawText.Readable(row.Name)}: {UndoJournal.ConcurrentWrite}"));
+            }
+
+            if (rows.Where(row => !corrected.ContainsKey(row)).Select(static row => row.Name).ToList() is [_, ..] lost)
+            {
+                table.Omit(
+                    "these rows were reverted although a client may have written them during the undo, so check "
+                        + $"them: {string.Join("; ", lost)}"
+                );
+            }
+        }
+
+        return differences;
+    }
+
+    /// <summary>Records that some entries between the plan and the script could not be replayed.</summary>
+    internal void RecordUnchecked()
+    {
+        foreach (UndoTablePlan table in tables.Where(static table => table.Updated > 0))
+        {
+            table.Omit(
+                "the writes during the undo didn't reach the archive in time, so a write that stored the same "
+                    + "values again may have been reverted"
+            );
+        }
+    }
 
     /// <summary>Returns the query for a page of the rows that the script renumbered or skipped.</summary>
     /// <param name="last">The last row of the previous page; null for the first page.</param>

@@ -14,6 +14,9 @@ namespace Graft.Sqlite;
 /// The two concurrent writes that are common on a busy table don't fail it: a row whose rowid has been taken gets a
 /// new one, and an update of a row that has been written is skipped. <see cref="UndoJournal"/> records both.
 /// </para>
+/// <para>
+/// SQL can't detect a concurrent write that stores the same values again. See <see cref="UndoCorrection"/>.
+/// </para>
 /// </remarks>
 internal sealed class UndoPlanner
 {
@@ -32,6 +35,7 @@ internal sealed class UndoPlanner
     private readonly List<ComparedTable> _tables;
     private readonly RowOwnership _ownership;
     private readonly WriteHistory _history;
+    private readonly bool _isArchiving;
     private long _scriptBytes;
 
     private UndoPlanner(UndoDatabase database, UndoRequest request, List<DumpedTable> tables, Stream script)
@@ -39,7 +43,7 @@ internal sealed class UndoPlanner
         (_database, _script) = (database, script);
         (_schema, _journal, _triggers) = (new(database), new(database, request), new(database));
         tables.ForEach(_schema.RecreateIfDropped);
-        _history = request.History;
+        (_history, _isArchiving) = (request.History, request.IsArchiving);
         _tables = [.. tables.Select(table => new ComparedTable(database, table.Name, _history, _journal))];
         _ownership = new(database, _journal, _tables, request.EnforcesForeignKeys);
     }
@@ -54,30 +58,49 @@ internal sealed class UndoPlanner
     /// </param>
     /// <param name="cancellationToken">Cancels the computation.</param>
     /// <exception cref="DatabaseFileException">A file can't be read, or the write is too large to undo.</exception>
-    internal static UndoPlan Plan(UndoRequest request, Stream script, CancellationToken cancellationToken)
+    internal static UndoPlan Plan(UndoRequest request, Stream script, CancellationToken cancellationToken) =>
+        Open(
+            request,
+            (database, tables) =>
+                new UndoPlanner(database, request, tables.FindAll(static t => t.Virtual is null), script).Plan(
+                    tables.FindAll(static table => table.Virtual is not null),
+                    request.RowsMax
+                ),
+            cancellationToken
+        );
+
+    /// <summary>Opens the three databases in a transaction, and rolls it back after some work.</summary>
+    /// <param name="request">The databases.</param>
+    /// <param name="work">The work, which also receives the tables from before the write, parents first.</param>
+    /// <param name="cancellationToken">Cancels the work.</param>
+    /// <exception cref="DatabaseFileException">A file can't be read, or the write is too large to undo.</exception>
+    internal static T Open<T>(
+        UndoRequest request,
+        Func<UndoDatabase, List<DumpedTable>, T> work,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
             SqliteLibrary library = SqliteLibrary.Load(request.Library);
-            using SqliteConnection before = Open(library, request.Before);
+            using SqliteConnection before = UndoDatabase.Open(library, request.Before);
             List<DumpedTable> tables = DumpedTable.ParentsFirst(before, DumpedTable.ReadAll(before));
-            using SqliteConnection copy = Open(library, request.Current);
+            using SqliteConnection copy = UndoDatabase.Open(library, request.Current);
             var database = new UndoDatabase(copy, request.BytesMax, cancellationToken);
             database.Execute(
                 $"PRAGMA trusted_schema=OFF; PRAGMA synchronous=OFF; ATTACH {PathOf(request.Before)} AS {Before};"
                     + $"ATTACH {PathOf(request.After)} AS {After};"
                     + $"PRAGMA foreign_keys={(request.EnforcesForeignKeys ? "ON" : "OFF")}; BEGIN"
             );
-            return new UndoPlanner(database, request, tables.FindAll(static t => t.Virtual is null), script).Plan(
-                tables.FindAll(static table => table.Virtual is not null),
-                request.RowsMax
-            );
+            return work(database, tables);
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException or UndoTooLargeException)
         {
             throw new DatabaseFileException(failed.Message, failed);
         }
     }
+
+    private static bool IsReverted(UndoRow row) => row is { Action: UndoAction.Restore, IsDeleted: false };
 
     private UndoPlan Plan(List<DumpedTable> virtualTables, int rowsMax)
     {
@@ -112,6 +135,8 @@ internal sealed class UndoPlanner
         var plan = new UndoPlan(ReportLosses(virtualTables), _journal.OfRun, hasChanges)
         {
             Assumptions = [.. ListAssumptions().Select(RawText.Readable)],
+            Reverted = [.. Rows.Where(IsReverted).Select(static row => row.Table.Evidence.Track(row))],
+            LastEntry = _history.LastEntry,
         };
         var outcome = new List<string[]>();
         for (int count = -1; hasChanges && count < outcome.Count; )
@@ -131,6 +156,11 @@ internal sealed class UndoPlanner
         {
             yield return "rows with the same key and similar values are the same rows, because some later writes "
                 + "are not in the archive, can't be replayed, or keep conflicting with the undo";
+        }
+
+        if (!(_isArchiving && _history.IsComplete) && Rows.Any(IsReverted))
+        {
+            yield return "no write that the archive lacks stores the same values again in a reverted row";
         }
 
         foreach (ComparedTable table in _tables)

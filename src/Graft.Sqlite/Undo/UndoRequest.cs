@@ -30,6 +30,9 @@ internal sealed record UndoRequest(
     /// </summary>
     internal WriteHistory History { get; init; } = new(default);
 
+    /// <summary>Whether the writes after the plan will reach the archive, so that they can be checked too.</summary>
+    internal bool IsArchiving { get; init; } = true;
+
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
 }

@@ -35,6 +35,12 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
     /// <summary>Whether <c>VACUUM</c> has run, which may change rowids that aren't an INTEGER PRIMARY KEY.</summary>
     internal bool IsVacuumed { get; private set; }
 
+    /// <summary>The last entry that was observed.</summary>
+    internal ulong LastEntry => _entry.Value;
+
+    /// <summary>The number of later entries that ran the script of an undo, even if it was rolled back.</summary>
+    internal int UndoCount => _undos.Count;
+
     public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema)
     {
         Dictionary<byte[], TableHistory>? previous = _current;
@@ -72,6 +78,11 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
             if (action == AuthorizerAction.Update)
             {
                 history.RecordAssignment(column);
+            }
+
+            if (!IsUndo(_entry.Value))
+            {
+                history.RecordClientWrite(action, column);
             }
         }
     }
@@ -200,7 +211,7 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
     // An entry counts once, even if it updates the row twice or is applied again. An undo cancels one update.
     private void CountRewrite(TableHistory history, long rowId)
     {
-        bool isKnown = history.Rewrites.TryGetValue(rowId, out (int Count, ulong LastEntry) seen);
+        bool isKnown = history.Rewrites.TryGetValue(rowId, out (int Count, ulong LastEntry, ulong LastOfClient) seen);
         if (!isKnown && _rowIds >= RowIdsMax)
         {
             history.IsTruncated = true;
@@ -208,7 +219,9 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
         else if (_entry.Value > seen.LastEntry)
         {
             _rowIds += isKnown ? 0 : 1;
-            history.Rewrites[rowId] = (Math.Max(0, seen.Count + (IsUndo(_entry.Value) ? -1 : 1)), _entry.Value);
+            history.Rewrites[rowId] = IsUndo(_entry.Value)
+                ? (Math.Max(0, seen.Count - 1), _entry.Value, seen.LastOfClient)
+                : (seen.Count + 1, _entry.Value, _entry.Value);
         }
     }
 

@@ -50,6 +50,8 @@ public sealed class ArchiveUndoEvidenceTests
         "1,ann,0 2,bob,1",
         "id=2: it was modified by a later write"
     )]
+    [InlineData("UPDATE w SET v = 2", "UPDATE w SET v = 2", "w", "a,2", "may have stored the same values again")]
+    [InlineData("UPDATE w SET v = 2", "REPLACE INTO w VALUES ('a', 2)", "w", "a,2", "may have stored the same values")]
     // A later write replaces the parent of a row of a dropped table.
     [InlineData(
         "DROP TABLE o",
@@ -215,7 +217,7 @@ public sealed class ArchiveUndoEvidenceTests
     [InlineData("DELETE FROM k; INSERT INTO k VALUES ('a', 2)", "a row of k that the write inserted again")]
     [InlineData("DELETE FROM s; INSERT INTO s(code, v) VALUES ('a', 2)", "a row of s that the write inserted again")]
     [InlineData("REPLACE INTO s VALUES (1, 'a', 2)", "a row of s that the write inserted again")]
-    [InlineData("UPDATE w SET v = 2", "no later write stored the same values again in w")]
+    [InlineData("UPDATE k SET v = 2", "no write that the archive lacks stores the same values again")]
     public async Task The_plan_states_what_it_assumes_about_a_reverted_row(string write, string assumption)
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
@@ -246,6 +248,48 @@ public sealed class ArchiveUndoEvidenceTests
         await UndoAsync(server, first, 11);
 
         Assert.Equal("1,ann,0 2,bob,1", await server.ReadAsync("SELECT * FROM u ORDER BY 1"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_of_the_same_value_after_the_plan_is_kept(bool isPrompted)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+        ulong mistake = await server.WriteAsync("UPDATE u SET kind = 1");
+        await server.SealAsync();
+        bool hasWritten = false;
+        async Task WriteOnceAsync(string line)
+        {
+            if (line.Contains("will be reverted", StringComparison.Ordinal) && !hasWritten)
+            {
+                hasWritten = true;
+                await server.WriteAsync("UPDATE u SET kind = 1 WHERE id = 2");
+                await server.SealAsync();
+            }
+        }
+
+        using var output = new LineWatcher(WriteOnceAsync);
+        var terminal = new TestTerminal { Input = "y\ny\n" };
+        string[] undo = ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer];
+        int code = await GraftProgram.RunAsync(
+            isPrompted ? undo : [.. undo, "--yes"],
+            terminal.Terminal with
+            {
+                Error = output,
+                IsInputTerminal = isPrompted,
+            }
+        );
+
+        Assert.True(code == 11, output.ToString());
+        Assert.Contains(
+            isPrompted ? "id=2: it was modified by a later write" : "id=2: it was written during the undo",
+            output + terminal.Out,
+            StringComparison.Ordinal
+        );
+        Assert.Equal("1,ann,0 2,bob,1", await server.ReadAsync("SELECT * FROM u ORDER BY 1"));
+        Assert.Equal("2,0", await server.ReadAsync($"SELECT id, kind FROM graft_undo_{mistake}_u"));
     }
 
     [Fact]
@@ -287,6 +331,12 @@ public sealed class ArchiveUndoEvidenceTests
     private sealed class LineWatcher(Func<string, Task> onLine)
         : StringWriter(System.Globalization.CultureInfo.InvariantCulture)
     {
+        public override async Task WriteAsync(string? value)
+        {
+            await base.WriteAsync(value);
+            await onLine(value ?? "");
+        }
+
         public override void WriteLine(string? value)
         {
             base.WriteLine(value);

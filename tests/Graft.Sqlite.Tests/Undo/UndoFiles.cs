@@ -70,23 +70,27 @@ internal sealed unsafe class UndoFiles : IDisposable
     {
         using var script = new MemoryStream();
         UndoPlan plan = UndoPlanner.Plan(
-            new UndoRequest(
-                entry,
-                TestDatabase.Start,
-                PathOf($"before{entry}"),
-                PathOf($"after{entry}"),
-                Copy("now"),
-                _enforcesKeys
-            )
+            RequestFor(entry) with
             {
                 BytesMax = bytesMax,
-                History = _histories.GetValueOrDefault(entry) ?? new(default),
             },
             script,
             TestContext.Current.CancellationToken
         );
         Script = script.ToArray();
         return plan;
+    }
+
+    /// <summary>Runs the correction for the writes between a plan and its script, which has just run.</summary>
+    internal void Correct(UndoPlan plan, ulong entry = 7)
+    {
+        using var script = new MemoryStream();
+        List<RevertedRow> rewritten = plan.FindRewritten(_histories[entry]);
+        plan.RecordCorrection(
+            rewritten,
+            UndoCorrection.Plan(RequestFor(entry), rewritten, script, TestContext.Current.CancellationToken)
+        );
+        Assert.Null(TryWrite(script.ToArray()));
     }
 
     /// <summary>Runs SQL in one transaction, as a node does. Returns the error, or null.</summary>
@@ -164,6 +168,12 @@ internal sealed unsafe class UndoFiles : IDisposable
             history.RowChanged((AuthorizerAction)action, SqliteLibrary.Span(table), rowId);
         }
     }
+
+    private UndoRequest RequestFor(ulong entry) =>
+        new(entry, TestDatabase.Start, PathOf($"before{entry}"), PathOf($"after{entry}"), Copy("now"), _enforcesKeys)
+        {
+            History = _histories.GetValueOrDefault(entry) ?? new(default),
+        };
 
     private void Observe(Action<WriteHistory> report) => _histories.Values.ToList().ForEach(report);
 
