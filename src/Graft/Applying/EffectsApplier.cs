@@ -50,6 +50,11 @@ internal sealed class EffectsApplier(IExecutingStateMachine? machine, SystemStat
         ReadOnlyMemory<byte> body
     )
     {
+        if (!Parts.Holds(header.Id))
+        {
+            await Parts.DiscardAsync();
+        }
+
         AppliedAt at = state.Advance(entry.Index, envelope.WallTicks, envelope.Seed);
         if (Judge(entry, envelope, header) is { } refused)
         {

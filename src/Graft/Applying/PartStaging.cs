@@ -26,20 +26,20 @@ internal sealed class PartStaging(IExecutingStateMachine? machine)
     /// <summary>The joined overflow parts.</summary>
     internal ReadOnlyMemory<byte> Overflow => _overflow?.WrittenMemory ?? default;
 
+    /// <summary>Returns whether parts of this execution are staged.</summary>
+    internal bool Holds(ExecutionId id) => IsOpen && id == _id;
+
     /// <summary>Returns whether a part is the next one of the open staging.</summary>
     internal bool ContinuesWith(in EffectsPart part) =>
-        IsOpen
-        && part.Id == _id
+        Holds(part.Id)
         && part.Number == _count
         && (
             part.IsOverflow ? part.Bytes.Length <= EffectsHeader.OverflowBytesMax - Overflow.Length : _overflow is null
         );
 
-    /// <summary>Returns whether exactly the parts that a final entry requires are staged.</summary>
+    /// <summary>Returns whether the staged parts, which belong to a final entry, are all of its parts.</summary>
     internal bool IsCompleteFor(in EffectsHeader header) =>
-        header.Parts == _count
-        && (!IsOpen || header.Id == _id)
-        && Overflow.Length == (header.Overflows ? header.OutputLength : 0);
+        header.Parts == _count && Overflow.Length == (header.Overflows ? header.OutputLength : 0);
 
     /// <summary>Stages the first or the next part.</summary>
     internal ValueTask AddAsync(Term term, in EffectsPart part)
