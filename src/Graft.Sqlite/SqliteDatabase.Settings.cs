@@ -7,7 +7,8 @@ public sealed partial class SqliteDatabase
 {
     /// <summary>
     /// Proposes this node's engine (SQLite library and settings) for the cluster, unless one has already been agreed.
-    /// Every node of a new cluster may propose, and the first proposal wins.
+    /// Every node of a new cluster may propose, and the first proposal wins. That proposal also decides the replication
+    /// mode (<see cref="SqliteOptions.Replication"/>).
     /// </summary>
     /// <param name="timeout">The timeout. Zero means the node's default.</param>
     /// <param name="cancellation">Cancels the wait.</param>
@@ -26,7 +27,7 @@ public sealed partial class SqliteDatabase
         if (!Machine.HasAgreed)
         {
             var options = new WriteOptions { Timeout = timeout };
-            WriteResult agreed = await Group.WriteOwnedAsync(Machine.Proposal, options, cancellation);
+            WriteResult agreed = await ProposeEngineAsync(options, cancellation);
             if (Machine.HasConfiguredTimeZone)
             {
                 // This node knows whether the cluster has a time zone only after applying the agreement.

@@ -1,6 +1,10 @@
+using Graft.Storage;
+
 namespace Graft.Sqlite;
 
-/// <summary><content>Backups, as a database file or as an SQL dump.</content></summary>
+/// <summary>
+/// <content>Backups, as a database file or as an SQL dump, and the check of a file to load.</content>
+/// </summary>
 public sealed partial class SqliteStateMachine
 {
     /// <summary>
@@ -64,13 +68,50 @@ public sealed partial class SqliteStateMachine
         await UseImageAsync(image => image.DumpAsync(target, tables, cancellation));
     }
 
+    /// <summary>
+    /// Checks a database before a load, in the same way as the nodes would, and performs any conversion that they would
+    /// need.
+    /// </summary>
+    /// <returns>
+    /// The converted data to write to the log, which the caller must dispose, or the reason for rejecting the database.
+    /// Both are null if the source can be sent unchanged.
+    /// </returns>
+    /// <exception cref="RejectedException">There is not enough disk space.</exception>
+    /// <exception cref="QueryFailedException">The conversion failed for another reason.</exception>
+    internal async ValueTask<(Stream? Converted, string? Refusal)> ConvertAsync(
+        Stream source,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            using var worker = new SqliteWorker("SQLite load", _services.Options.Inline);
+            return await ConvertedDatabase.MakeAsync(source, Replica.Factory, _services.Files, worker, cancellation);
+        }
+        catch (Exception exception)
+            when (exception is DiskException { Error: DiskError.NoSpace }
+                || (exception is SqliteException { Code: var code } && ResultCode.Primary(code) == ResultCode.Full)
+            )
+        {
+            throw new RejectedException(
+                RejectReason.DiskFull,
+                "This node does not have enough disk space to check the database, which requires up to twice the "
+                    + "database's size. Nothing was loaded. Free up disk space, or send the database to another node."
+            );
+        }
+        catch (Exception exception) when (exception is DiskException or SqliteException)
+        {
+            throw new QueryFailedException(exception);
+        }
+    }
+
     // Each copy stays on the database's disk until it has been consumed. Unlimited concurrent copies could fill the
     // disk and block all writes.
     private async ValueTask UseImageAsync(Func<SqliteImage, ValueTask> write)
     {
         try
         {
-            if (_space?.HasSpaceFor(Interlocked.Increment(ref _copies) * DatabaseBytes) == false)
+            if (_services.Space?.HasSpaceFor(Interlocked.Increment(ref _copies) * DatabaseBytes) == false)
             {
                 throw new SqliteException(
                     ResultCode.Full,
@@ -88,7 +129,25 @@ public sealed partial class SqliteStateMachine
         }
         finally
         {
-            _ = _space is null ? 0 : Interlocked.Decrement(ref _copies);
+            _ = _services.Space is null ? 0 : Interlocked.Decrement(ref _copies);
+        }
+    }
+
+    // A backup starts on any thread, possibly just as the replication mode changes.
+    private SqliteImage TakeImage()
+    {
+        while (true)
+        {
+            IReplica replica = Replica;
+            try
+            {
+                return replica.CaptureForBackup();
+            }
+            catch (Exception exception)
+                when (exception is SqliteException or InvalidOperationException && replica != _replica)
+            {
+                // Try again on the new replica.
+            }
         }
     }
 }

@@ -24,5 +24,5 @@ public sealed partial class SqliteStateMachine : ICommandGate
     /// Returns the reason for rejecting a command that the active rule set would accept; null if there is none.
     /// </summary>
     internal string? WhyTooCostly(ReadOnlyMemory<byte> command) =>
-        Volatile.Read(ref _open) is { Foreseen: { } costs } open ? costs.WhyNot(command, open.Session.Names) : null;
+        (_replica as StatementReplica)?.WhyTooCostly(command);
 }

@@ -10,13 +10,13 @@ public sealed partial class SqliteStateMachine
     /// <summary>
     /// Gets counts of the transactions that are open on this node and of the outcomes of earlier ones. Thread-safe.
     /// </summary>
-    public TransactionCounts OpenTransactions => Transactions.Count(Volatile.Read(ref _open)?.Forks.SavedBytes ?? 0);
+    public TransactionCounts OpenTransactions => Transactions.Count(_replica?.Forks.SavedBytes ?? 0);
 
     /// <summary>The number of forks of the database, including idle ones that await the next transaction.</summary>
-    internal int ForkCount => Volatile.Read(ref _open)?.Forks.Count ?? 0;
+    internal int ForkCount => _replica?.Forks.Count ?? 0;
 
     /// <summary>The transactions that are open on this node.</summary>
-    internal TransactionManager Transactions => Remote.Transactions;
+    internal TransactionManager Transactions => _services.Transactions;
 
     /// <summary>Handles calls from remote clients.</summary>
     internal RemoteCalls Remote { get; }
@@ -28,7 +28,7 @@ public sealed partial class SqliteStateMachine
     internal bool MayTakeOpenIds(SqlRequest request)
     {
         if (
-            Volatile.Read(ref _open)?.Batch.Ids is not { HasOpen: true } ids
+            _replica?.TransactionSource?.Ids is not { HasOpen: true } ids
             || ids.FindContested() is not { } contested
             || request.Statements.Sum(static each => (long)each.TextBytes) > ExaminedBytesMax
         )
@@ -43,14 +43,11 @@ public sealed partial class SqliteStateMachine
         return !tables.Contains(null) && tables.Any(each => each!.Exists(contested.Contains));
     }
 
-    // Creates spill storage for results that are consumed slowly.
-    private ScratchBytes? NewAnswer() => Volatile.Read(ref _open)?.Forks.NewAnswer();
-
     // Dispose the forks first so that the transactions' reads fail and shutdown does not wait for them.
     private async ValueTask EndTransactionsAsync()
     {
         Remote.End();
-        _open?.Forks.Dispose();
+        _replica?.LoseForks();
         await Transactions.DisposeAsync();
     }
 }

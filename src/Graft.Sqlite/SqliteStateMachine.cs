@@ -1,7 +1,5 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using Graft.Consensus;
-using Graft.Storage;
 
 namespace Graft.Sqlite;
 
@@ -11,39 +9,22 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// SQL has its usual SQLite semantics, except that the current time and random numbers come from the log entry.
-/// Anything that could differ between nodes is rejected (docs/internals/sqlite.md). An instance serves one group, so a
-/// node with several groups needs one for each.
+/// Anything that could differ between nodes is rejected (docs/internals/sqlite.md). <see cref="Replication"/> tells
+/// whether every node executes the SQL or only the leader does. An instance serves one group, so a node with several
+/// groups needs one for each.
 /// </remarks>
 public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop, IDigest, IAsyncDisposable
 {
-    // The applied index is stored with the node's own rows, one of which changes in every commit anyway. A separate
-    // table would add a page write to each commit.
-    private static readonly byte[] AppliedKey = [0];
-
     private const int CopyBytes = 1024 * 1024;
-    private const int PageBytes = FixedSettings.PageSize;
 
-    private readonly SqliteOptions _options;
-    private readonly TimeProvider _time;
-    private readonly SqliteWorker _worker;
-    private readonly ClusterEngineConfig _agreement;
-    private readonly AccountStore _accounts = new();
-    private readonly ExpensiveStatementCache _costly = new();
-    private readonly WalCheckpointer _wal;
-    private readonly CorruptionCheck _corruption;
-    private readonly QueryService _queries;
-    private Generations? _files;
-#pragma warning disable CA2213 // Disposed by DisposeAsync, on the writer thread.
-    private OpenDatabase? _open;
-#pragma warning restore CA2213
+    private readonly ReplicaServices _services;
+    private volatile IReplica? _replica;
 
-    // The readers of the open database, or of the previous database during a replacement.
-    private volatile ReaderPool? _readers;
-    private DiskSpace? _space;
+    // A replica of the other mode that is receiving a state, and takes over when that state is committed.
+    private IReplica? _successor;
+    private bool _isRestored;
+    private NodeId _self;
     private long _copies;
-    private bool _hasFreedSpace;
-    private bool _restored;
-    private bool _isDiscarded;
     private bool _disposed;
 
     /// <summary>Creates the state machine and loads the SQLite library. No database is opened yet.</summary>
@@ -67,56 +48,42 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             );
         }
 
-        _options = options;
-#pragma warning disable RS0030 // The only fallback to the system clock, used to time queries.
-        _time = options.Time ?? TimeProvider.System;
-#pragma warning restore RS0030
-        _wal = new WalCheckpointer(options.WalBytesMax, Checkpoint, _time);
-        _corruption = new CorruptionCheck(OpenToCheck, _time);
-        _queries = new QueryService(
-            () => _readers ?? throw NotOpen,
-            _accounts,
-            _corruption.Suspect,
-            NewAnswer,
-            _time,
-            options.Inline
-        );
-        string? enginesDirectory = options is { Disk: null, Inline: false }
-            ? Path.GetFullPath(Path.Combine(options.Directory, "engines"))
-            : null;
-        _agreement = new ClusterEngineConfig(
-            new Engines(
-                new Engine(SqliteLibrary.Load(options.Library), options.ForeignKeys, options.Rules),
-                enginesDirectory,
-                followsForeignKeys: options.ExplicitForeignKeys is null
-            )
-        );
-        _worker = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
-        var manager = new TransactionManager(() => Database, _worker, _accounts, NewAnswer, _time, options.Inline)
+        if (!Enum.IsDefined(options.Replication))
         {
-            Failed = _corruption.Suspect,
-        };
-        Remote = new RemoteCalls(manager, _queries, new PagedResults(manager.NewId, _time));
+            throw new ArgumentException(
+                $"Replication must be Statements or Effects, but was {options.Replication}.",
+                nameof(options)
+            );
+        }
+
+        _services = new ReplicaServices(options, () => _replica);
+        Remote = new RemoteCalls(Transactions, _services.Queries, new PagedResults(Transactions.NewId, _services.Time));
     }
 
+    /// <summary>
+    /// Gets the replication mode in force, as of this node's applied log. A database that is not open yet, or has not
+    /// applied its first entry, reports <see cref="ReplicationMode.Statements"/>. Thread-safe.
+    /// </summary>
+    public ReplicationMode Replication => _replica?.Mode ?? ReplicationMode.Statements;
+
     /// <summary>Gets the version of SQLite that this node currently uses, such as <c>3.35.5</c>.</summary>
-    public string LibraryVersion => _agreement.Current.Library.Version;
+    public string LibraryVersion => EngineConfig.Current.Library.Version;
 
     /// <summary>
     /// Gets the number of the SQL rule set that this node currently applies, starting at 1. A rule set defines which
     /// statements are accepted, what they cost, and which limits apply.
     /// </summary>
-    public int SqlRulesVersion => _agreement.Current.Rules.Number;
+    public int SqlRulesVersion => EngineConfig.Current.Rules.Number;
 
     /// <summary>Whether this node is preparing an uploaded database. Thread-safe.</summary>
-    internal bool IsPreparingLoad => Volatile.Read(ref _open)?.Loads.IsPreparing == true;
+    internal bool IsPreparingLoad => _replica is StatementReplica { IsPreparingLoad: true };
 
     /// <summary>
     /// Takes the request that rebuilds the inconsistent indexes found after a query, to be sent through the log; null
     /// if there are none. Thread-safe.
     /// </summary>
     internal SqlRequest? TakeRepair() =>
-        _corruption.TakeRepair() is { } statements
+        _replica?.TakeRepair() is { } statements
             ? new SqlRequest([.. statements.Select(static sql => new SqlStatement(sql))])
             {
                 StepBudget = SqlRequest.StepBudgetMax,
@@ -124,27 +91,27 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             : null;
 
     /// <summary>Checks the whole file and records any corruption.</summary>
-    internal void CheckIntegrity() => _corruption.Check();
+    internal void CheckIntegrity() => Replica.CheckIntegrity();
 
     /// <summary>Whether statements may specify an expected row count.</summary>
-    internal bool ExpectsRowCounts => _agreement.Current.Rules.ExpectsRowCounts;
+    internal bool ExpectsRowCounts => EngineConfig.Current.Rules.ExpectsRowCounts;
 
     /// <summary>Whether requests may be sent in parts.</summary>
-    internal bool TakesParts => _agreement.Current.Rules.TakesParts;
+    internal bool TakesParts => EngineConfig.Current.Rules.TakesParts;
 
     /// <summary>Gets whether the cluster enforces foreign keys.</summary>
-    public bool EnforcesForeignKeys => _agreement.Current.ForeignKeys;
+    public bool EnforcesForeignKeys => EngineConfig.Current.ForeignKeys;
 
     /// <summary>Gets whether the cluster has agreed on an engine, as of this node's applied log. Thread-safe.</summary>
-    public bool HasAgreed => _agreement.InForce is not null;
+    public bool HasAgreed => EngineConfig.InForce is not null;
 
     /// <summary>Gets the user accounts, as of this node's applied log. Thread-safe.</summary>
-    public AccountList Accounts => _accounts.Current;
+    public AccountList Accounts => _services.Accounts.Current;
 
     /// <summary>
     /// Whether <see cref="Accounts"/> has been loaded. The list is empty until the database is open. Thread-safe.
     /// </summary>
-    internal bool KnowsAccounts => _accounts.IsRead;
+    internal bool KnowsAccounts => _services.Accounts.IsRead;
 
     /// <summary>
     /// Returns the name and version by which the node identifies this state machine. An entry that has crashed the
@@ -156,66 +123,67 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// Returns whether a <c>VACUUM</c> has freed space on a nearly full disk since the last call. The log still holds
     /// the deleted data until the next snapshot allows truncation. Thread-safe.
     /// </summary>
-    internal bool TakeSpaceFreed() => Interlocked.Exchange(ref _hasFreedSpace, false);
+    internal bool TakeSpaceFreed() => _services.TakeSpaceFreed();
 
     /// <summary>
     /// Returns statistics for up to 500 of the most expensive statements on this node since startup or
     /// <see cref="ForgetStatementCosts"/>, grouped by SQL text with values removed. The statements of an interactive
     /// transaction are counted at commit.
     /// </summary>
-    public IReadOnlyList<SqlStatementCost> ReadStatementCosts() => _queries.Times.Read();
+    public IReadOnlyList<SqlStatementCost> ReadStatementCosts() => _services.Queries.Times.Read();
 
     /// <summary>
     /// Returns the failure of a write among the last 2,000 or so that this node has applied since startup; null if the
     /// write succeeded or is not known. Thread-safe.
     /// </summary>
     /// <param name="index">The write's log index.</param>
-    internal SqlFailure? FindFailure(LogIndex index) => _queries.RecentResults.FindFailure(index);
+    internal SqlFailure? FindFailure(LogIndex index) => _services.Queries.RecentResults.FindFailure(index);
 
     /// <summary>Resets the statement statistics.</summary>
-    public void ForgetStatementCosts() => _queries.Times.Forget();
+    public void ForgetStatementCosts() => _services.Queries.Times.Forget();
 
-    internal TimeProvider Time => _time;
+    internal TimeProvider Time => _services.Time;
 
     /// <summary>
     /// The command that proposes this node's engine. This is the first command in a new database, and is harmless
     /// later.
     /// </summary>
-    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(_agreement.Engines.Own.Fingerprint);
+    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(EngineConfig.Engines.Own.Fingerprint);
 
     /// <inheritdoc/>
-    public LogIndex Durable { get; private set; }
+    public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;
 
     /// <inheritdoc/>
     public bool QueriesRunBeside => true;
 
     /// <inheritdoc/>
-    public bool IsDiskFull => Volatile.Read(ref _space)?.IsShort ?? false;
+    public bool IsDiskFull => _services.Space?.IsShort ?? false;
 
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
         (!isDiskFull && CommandSender.Strip(command).Span is not [SqlFormat.Version, (byte)SqlCommandKind.Vacuum])
-        || DiskFullCommandFilter.Allows(command, isDiskFull, Volatile.Read(ref _space));
+        || DiskFullCommandFilter.Allows(command, isDiskFull, _services.Space);
 
     /// <summary>The writer connection's VFS, for tests.</summary>
-    internal SqliteVfs WriterFiles => Factory.Writer;
+    internal SqliteVfs WriterFiles => Replica.Factory.Writer;
 
     /// <summary>
     /// Whether the database was discarded after a failed fsync or corruption, including data reported as durable. The
     /// next start restores the newest snapshot (docs/internals/sqlite.md, J4 and J6).
     /// </summary>
-    internal bool IsDiscarded => _isDiscarded;
+    internal bool IsDiscarded => _replica?.IsDiscarded ?? false;
 
-    /// <summary>The used size of the WAL in bytes, as of the last commit.</summary>
-    internal long WalBytes => (long)Database.Session.Hooks.WalPages * PageBytes;
+    /// <summary>The used size of the WAL or of the page store's journal in bytes, as of the last commit.</summary>
+    internal long WalBytes => Replica.JournalBytes;
 
-    private static InvalidOperationException NotOpen => new("The database isn't open.");
+    /// <summary>The size of the database file in bytes. Thread-safe.</summary>
+    internal long DatabaseBytes => _replica?.DatabaseBytes ?? 0;
 
-    private OpenDatabase Database => _open ?? throw NotOpen;
+    bool IDiskStateMachine.FollowsClock => _replica?.TransactionSource?.Rules.FollowsClock == true;
 
-    private Generations Files => _files ?? throw NotOpen;
+    private IReplica Replica => _replica ?? throw ReplicaServices.NotOpen;
 
-    private ConnectionFactory Factory => State.Factory;
+    private ClusterEngineConfig EngineConfig => _services.EngineConfig;
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
@@ -224,7 +192,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         IReadOnlyList<StateRow> rows = [];
         try
         {
-            await _worker.RunAsync(() => rows = Open(context));
+            await _services.Writer.RunAsync(() => rows = Open(context));
             return rows;
         }
         catch (SqliteException exception) when (CorruptionCheck.IsNotUnderstood(exception))
@@ -237,117 +205,42 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     }
 
     /// <inheritdoc/>
+    /// <exception cref="InvalidOperationException">The database replicates effects.</exception>
     public async ValueTask ApplyAsync(CommandBatch batch)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        int applied = 0;
-        try
+        if (Replica is not StatementReplica replica)
         {
-            await _worker.RunAsync(ApplyShallow, ApplyRest);
-        }
-        catch (SqliteException exception) when (applied < batch.Count)
-        {
-            // Add the position so that the node can report the entry, and can skip an entry that no node is able to
-            // apply.
-            string where = exception.Statement is { } statement ? $", in the statement {statement}" : "";
-            throw new SqliteException(
-                exception.Code,
-                $"{exception.Message} (at entry {batch.At(applied).Index}{where})",
-                exception
-            )
-            {
-                Data = { ["Graft.Position"] = applied },
-            };
+            throw new InvalidOperationException(
+                "This database replicates effects, so only the leader executes commands. Pass the SqliteStateMachine "
+                    + "to the node directly, without a wrapper."
+            );
         }
 
-        bool ApplyShallow()
-        {
-            GuardFlushes(() =>
-            {
-                BatchTransaction transaction = Database.Batch;
-                Transactions.RecordClock();
-                while (
-                    applied < batch.Count
-                    && transaction.TryApplyShallow(batch[applied], AppliedAtOf(batch, applied), out byte[]? answer)
-                )
-                {
-                    _queries.RecentResults.Record(batch.At(applied).Index, answer);
-                    batch.Answer(applied++, answer);
-                }
-            });
-            return applied == batch.Count;
-        }
-
-        void ApplyRest() =>
-            GuardFlushes(() =>
-            {
-                BatchTransaction transaction = Database.Batch;
-                Transactions.RecordClock();
-                for (; applied < batch.Count; applied++)
-                {
-                    byte[] answer = transaction.Apply(batch[applied], AppliedAtOf(batch, applied));
-                    _queries.RecentResults.Record(batch.At(applied).Index, answer);
-                    batch.Answer(applied, answer);
-                }
-            });
+        await replica.ApplyAsync(batch);
     }
 
     /// <inheritdoc/>
     public async ValueTask CommitAsync(StateCommit commit)
     {
         ArgumentNullException.ThrowIfNull(commit);
-        await _worker.RunAsync(() =>
+        if (_successor is { HasReplacement: true } successor)
         {
-            if (_restored || Database.Batch.HasIncoming)
-            {
-                Install(commit);
-            }
-            else
-            {
-                GuardFlushes(() =>
-                {
-                    if (Planted.AppliedCommittedApart)
-                    {
-                        Database.Batch.Commit(static _ => { });
-                        FlushWal();
-                    }
+            await _services.Writer.RunAsync(() => ChangeMode(successor, commit));
+        }
+        else
+        {
+            await Replica.CommitAsync(commit);
+        }
 
-                    AccountList accounts = Accounts;
-                    Database.Batch.Commit(session => Write(session, commit));
-                    if (!ReferenceEquals(accounts, Accounts))
-                    {
-                        // After a power loss, a node without a quorum must not accept credentials that had already been
-                        // revoked.
-                        FlushWal();
-                    }
-
-                    Durable = Planted.CommitTakenForDurable ? commit.Applied.Index : Durable;
-                    _wal.AfterCommit(WalBytes, Database.Readers);
-                    PrepareLoad();
-                    CheckDiskSpace();
-                    if (Database.Batch.Successor is { } engine)
-                    {
-                        SwitchEngine(engine);
-                    }
-                });
-            }
-        });
+        _isRestored = false;
     }
 
     /// <inheritdoc/>
-    public bool TryLeaveOpen() => !_restored && !_isDiscarded && Database.Batch.TryKeep();
+    public bool TryLeaveOpen() => _successor is null && Replica.TryLeaveOpen();
 
     /// <inheritdoc/>
-    public async ValueTask CheckpointAsync() =>
-        await _worker.RunAsync(() =>
-            GuardFlushes(() =>
-            {
-                LogIndex applied = ReadApplied(Database.Session.Connection);
-                FlushWal();
-                Durable = applied;
-                Checkpoint();
-            })
-        );
+    public async ValueTask CheckpointAsync() => await _services.Writer.RunAsync(Replica.Checkpoint);
 
     /// <summary>
     /// Returns whether the same statements, regardless of parameters, took more than a million steps when they last ran
@@ -360,9 +253,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         try
         {
-            return !_costly.IsEmpty
+            return !_services.ExpensiveStatements.IsEmpty
                 && SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) == SqlCommandKind.Statements
-                && _costly.Has(body);
+                && _services.ExpensiveStatements.Has(body);
         }
         catch (SqlFormatException)
         {
@@ -377,7 +270,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         // result on every node.
         SqlCommandCodec.StandsAlone(
             command,
-            isolatesSchemaChanges: !_agreement.Current.Rules.ResetsEstimatesOnRollback
+            isolatesSchemaChanges: !EngineConfig.Current.Rules.ResetsEstimatesOnRollback
         );
 
     /// <inheritdoc/>
@@ -391,7 +284,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
         return SqlQueryCodec.IsForAccounts(query.Span)
             ? AccountCodec.Encode(Accounts)
-            : await _queries.RunAsync(SqlQueryCodec.ForReader(query, asker), cancellation);
+            : await _services.Queries.RunAsync(SqlQueryCodec.ForReader(query, asker), cancellation);
     }
 
     /// <summary>
@@ -400,7 +293,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// </summary>
     /// <inheritdoc cref="QueryService.RunAsync(ReaderQuery, CancellationToken)" path="/exception"/>
     internal async ValueTask<SqlAnswer> QueryLocalAsync(ReaderQuery query, CancellationToken cancellation) =>
-        SqlAnswerCodec.Decode(await _queries.RunAsync(query, cancellation));
+        SqlAnswerCodec.Decode(await _services.Queries.RunAsync(query, cancellation));
 
     /// <inheritdoc cref="QueryService.DescribeAsync"/>
     internal ValueTask<SqlDescription> DescribeAsync(
@@ -408,7 +301,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         QueryPrincipal asker,
         string? user,
         CancellationToken cancellation
-    ) => _queries.DescribeAsync(sql, asker, user, cancellation);
+    ) => _services.Queries.DescribeAsync(sql, asker, user, cancellation);
 
     /// <summary>
     /// Runs a query and streams its result in chunks as SQLite produces it. If the consumer is slow, unconsumed chunks
@@ -427,56 +320,44 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public IAsyncEnumerable<SqlAnswer> StreamAsync(SqlQuery query, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return _queries.StreamAsync(query, cancellation);
+        return _services.Queries.StreamAsync(query, cancellation);
     }
 
     /// <inheritdoc/>
-    public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult<IStateImage>(TakeImage());
+    public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult(Replica.Capture());
 
     /// <inheritdoc/>
-    public ValueTask<IStateDigest?> BeginDigestAsync()
-    {
-        Reader reader = OpenReader(State);
-        reader.Begin();
-        return ValueTask.FromResult<IStateDigest?>(
-            new LogicalDigest(
-                _wal.Register(reader, givesWay: true),
-                _time,
-                _options.DigestBytesPerSecond,
-                _corruption.Suspect
-            )
-        );
-    }
+    public ValueTask<IStateDigest?> BeginDigestAsync() => ValueTask.FromResult<IStateDigest?>(Replica.BeginDigest());
 
     /// <inheritdoc/>
+    /// <remarks>The image determines the replication mode of the restored database.</remarks>
     public async ValueTask RestoreAsync(Stream image)
     {
         ArgumentNullException.ThrowIfNull(image);
-        IDiskFile? incoming = null;
-        await _worker.RunAsync(() =>
-        {
-            Database.Batch.Abandon();
-            Files.ClearIncoming();
-            incoming = Files.CreateIncoming();
-        });
+        await _services.Writer.RunAsync(RollBack);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(CopyBytes);
+        IImageReceiver? receiver = null;
         try
         {
-            using IDiskFile file = incoming!;
-            int count;
-            for (long offset = 0; (count = await image.ReadAsync(buffer.AsMemory(0, CopyBytes))) > 0; offset += count)
+            Memory<byte> chunk = buffer.AsMemory(0, CopyBytes);
+            int count = await image.ReadAtLeastAsync(chunk, EffectsImageHeader.Magic.Length, throwOnEndOfStream: false);
+            ReplicationMode mode = chunk.Span[..count].StartsWith(EffectsImageHeader.Magic)
+                ? ReplicationMode.Effects
+                : ReplicationMode.Statements;
+            await _services.Writer.RunAsync(() => receiver = ReplicaFor(mode).BeginRestore());
+            for (; count > 0; count = await image.ReadAsync(chunk))
             {
-                (int length, long at) = (count, offset);
-                await _worker.RunAsync(() => Files.WriteIncoming(file, buffer.AsSpan(0, length), at));
+                await _services.Writer.RunAsync(() => receiver!.Write(chunk.Span[..count]));
             }
+
+            await _services.Writer.RunAsync(receiver!.Complete);
+            _isRestored = true;
         }
         finally
         {
+            receiver?.Dispose();
             ArrayPool<byte>.Shared.Return(buffer);
         }
-
-        await _worker.RunAsync(CheckIncoming);
-        _restored = true;
     }
 
     /// <inheritdoc/>
@@ -490,55 +371,78 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         _disposed = true;
         Abandon();
         await EndTransactionsAsync();
-        await _worker.RunAsync(() =>
+        await _services.Writer.RunAsync(() =>
         {
-            _open?.Readers.AbortAll();
-            _open?.Dispose();
-            _open = null;
-            _state?.Factory.Dispose();
+            _successor?.Dispose();
+            _replica?.Dispose();
         });
-        _worker.Dispose();
+        _services.Writer.Dispose();
     }
 
     /// <summary>Stops waiting for disk space. Any blocked work fails, and is applied again at the next start.</summary>
-    public void Abandon() => Volatile.Read(ref _space)?.CancelWaits();
+    public void Abandon() => _services.Space?.CancelWaits();
 
-    private static void Write(WriterSession session, StateCommit commit)
+    // The directory decides the mode, whatever the options say.
+    private IReadOnlyList<StateRow> Open(MachineContext context)
     {
-        if (commit.ReplacesRows)
+        _services.OpenDirectory(context.Group);
+        Remote.Self = _self = context.Node;
+        EngineConfig.Engines.KeepOwn();
+        if (_services.Files.ReplicatesEffects)
         {
-            session.DeleteRows();
+            var effects = new EffectsReplica(_services);
+            if (effects.HasState)
+            {
+                _replica = effects;
+                return effects.Open();
+            }
+
+            // Start like a new node, because the newest snapshot may precede the switch.
+            _services.Alarm?.Invoke(
+                "The database was discarded, and is restored from the latest snapshot and the log. "
+                    + (effects.DiscardReason ?? "The page store's files are missing.")
+            );
+            effects.Dispose();
+            _services.Files.Fail();
+            _services.OpenDirectory(context.Group);
         }
 
-        foreach (StateRow row in commit.Rows)
-        {
-            session.SetRow(row.Key.Span, row.Value);
-        }
-
-        byte[] applied = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(applied, commit.Applied.Index.Value);
-        session.SetRow(AppliedKey, applied);
+        _services.Files.DeleteStore();
+        _replica = new StatementReplica(_services);
+        return _replica.Open();
     }
 
-    private static LogIndex ReadApplied(SqliteConnection connection)
+    private IReplica ReplicaFor(ReplicationMode mode)
     {
-        using SqliteStatement read = connection.Prepare("SELECT value FROM _graft_row WHERE key=x'00'");
-        return read.StepOrThrow()
-            ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(read.Bytes(0)))
-            : LogIndex.Zero;
-    }
-
-    private static List<StateRow> ReadRows(SqliteConnection connection)
-    {
-        var rows = new List<StateRow>();
-        using SqliteStatement read = connection.Prepare(
-            "SELECT key, value FROM _graft_row WHERE key<>x'00' ORDER BY key"
-        );
-        while (read.StepOrThrow())
+        if (Replica.Mode == mode)
         {
-            rows.Add(new StateRow(read.Bytes(0).ToArray(), (ReadOnlyMemory<byte>)read.Bytes(1).ToArray()));
+            return Replica;
         }
 
-        return rows;
+        return _successor ??=
+            mode == ReplicationMode.Effects ? new EffectsReplica(_services) : new StatementReplica(_services);
+    }
+
+    private void RollBack()
+    {
+        IReplica? successor = _successor;
+        (_successor, _isRestored) = (null, false);
+        successor?.Retire();
+        Replica.RollBack();
+    }
+
+    private void ChangeMode(IReplica successor, StateCommit commit)
+    {
+        IReplica previous = Replica;
+        successor.Install(previous is StatementReplica statements ? statements.WithStoredRows(commit) : commit);
+        (_replica, _successor) = (successor, null);
+        previous.Retire();
+
+        // After a switch, the old file is kept until a snapshot contains the new one. After a restore, one already
+        // does.
+        if (_isRestored)
+        {
+            _services.Files.DeleteReplaced(setAside: commit.ReplacesWrongState);
+        }
     }
 }

@@ -333,6 +333,9 @@ internal static class Repository
             "Applying",
             "Executing",
             "Transactions",
+            "Replicas",
+            "StatementReplication",
+            "EffectsReplication",
             ".",
         ],
     };

@@ -92,6 +92,12 @@ public static class CallMethod
     internal const ushort Tell = 15;
 
     /// <summary>
+    /// Asks whether a node can switch a group to effects replication. The request is empty. The response is empty if
+    /// the node can, and otherwise the reason in UTF-8. Only nodes may call this method.
+    /// </summary>
+    internal const ushort CheckSwitch = 16;
+
+    /// <summary>
     /// Gets the status of a node that has no data and is waiting for a cluster, or makes that node bootstrap a cluster.
     /// Request: <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method,
     /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.

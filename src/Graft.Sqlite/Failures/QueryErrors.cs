@@ -15,6 +15,9 @@ internal static class QueryErrors
     internal const string BlockedCheckpoint =
         "the query was aborted because it blocked the WAL checkpoint; read in smaller batches, or from a backup";
 
+    internal const string OldVersion =
+        "the query was aborted because too much was written since it began; read in smaller batches, or from a backup";
+
     internal const string Closing = "the query was aborted because the node is stopping; retry it on another node";
 
     internal const string Preempted =

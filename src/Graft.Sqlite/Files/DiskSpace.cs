@@ -39,6 +39,7 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     private volatile bool _isShort;
     private volatile bool _isTight;
     private long _reusable;
+    private long _recentFreeBytes = long.MaxValue;
 
     /// <summary>
     /// Whether free space is below the reserve. Thread-safe. Queries the operating system at most four times per
@@ -48,25 +49,30 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     {
         get
         {
-            long now = Environment.TickCount64;
-            long checkedAt = Volatile.Read(ref _checkedAt);
-            if (
-                now - checkedAt >= Interval.TotalMilliseconds
-                && Interlocked.CompareExchange(ref _checkedAt, now, checkedAt) == checkedAt
-            )
-            {
-                long bytes = free();
-                _isShort = bytes < _reserve && (bytes < WalReserve || Volatile.Read(ref _reusable) < _reserve);
-                _isTight = bytes < _reserve + (2 * databaseBytes());
-            }
-
+            Refresh();
             return _isShort;
         }
     }
 
+    /// <summary>The number of free bytes, at most a quarter of a second old. Thread-safe.</summary>
+    internal long RecentFreeBytes
+    {
+        get
+        {
+            Refresh();
+            return Volatile.Read(ref _recentFreeBytes);
+        }
+    }
+
+    /// <summary>The size of the disk; <see cref="long.MaxValue"/> if unknown.</summary>
+    internal long DiskBytes { get; } = diskBytes;
+
+    /// <summary>The number of copies of the live pages that a <c>VACUUM</c> writes.</summary>
+    internal int VacuumCopies { get; set; } = 2;
+
     /// <summary>
     /// Whether a <c>VACUUM</c> might run out of disk space. Only then are the database's free pages worth counting.
-    /// Updated when <see cref="IsShort"/> is read.
+    /// Updated by <see cref="Refresh"/>.
     /// </summary>
     internal bool IsTight => _isTight;
 
@@ -76,15 +82,32 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     /// <summary>Whether there is too little space to create a file. Thread-safe.</summary>
     internal bool IsUsedUp => free() < FileBytes;
 
+    /// <summary>Queries the operating system, unless the cached values are recent. Thread-safe.</summary>
+    internal void Refresh()
+    {
+        long now = Environment.TickCount64;
+        long checkedAt = Volatile.Read(ref _checkedAt);
+        if (
+            now - checkedAt >= Interval.TotalMilliseconds
+            && Interlocked.CompareExchange(ref _checkedAt, now, checkedAt) == checkedAt
+        )
+        {
+            long bytes = free();
+            Volatile.Write(ref _recentFreeBytes, bytes);
+            _isShort = bytes < _reserve && (bytes < WalReserve || Volatile.Read(ref _reusable) < _reserve);
+            _isTight = bytes < _reserve + (VacuumCopies * databaseBytes());
+        }
+    }
+
     /// <summary>Whether this many bytes can be written without using the reserve. Thread-safe.</summary>
     internal bool HasSpaceFor(long bytes) => free() - _reserve >= bytes;
 
     /// <summary>
-    /// Whether there is enough space for a <c>VACUUM</c>, which writes the database's live pages to a temporary file
-    /// and again to the WAL. Thread-safe.
+    /// Whether there is enough space for a <c>VACUUM</c>, which writes the database's live pages
+    /// <see cref="VacuumCopies"/> times. Thread-safe.
     /// </summary>
     internal bool HasSpaceToVacuum() =>
-        !_isTight || free() >= 2 * Math.Max(0, databaseBytes() - Volatile.Read(ref _reusable));
+        !_isTight || free() >= VacuumCopies * Math.Max(0, databaseBytes() - Volatile.Read(ref _reusable));
 
     /// <summary>Records how many bytes inside the database are free for new rows.</summary>
     internal void SetReusable(long bytes) => Volatile.Write(ref _reusable, bytes);

@@ -1,11 +1,21 @@
 using System.Globalization;
+using Graft.Consensus;
 using Graft.Storage;
 
 namespace Graft.Sqlite;
 
 /// <summary>Manages a database's files as a sequence of generations, each activated by a rename.</summary>
+/// <remarks>
+/// Under effects replication the data is in <see cref="StoreDirectory"/>, and the current generation is an
+/// <see cref="EffectsMarker"/> with an empty companion file that identifies it. A change of the replication mode is
+/// therefore one rename too.
+/// </remarks>
 internal sealed class Generations
 {
+    /// <summary>The subdirectory of the page store.</summary>
+    internal const string StoreDirectory = "pages";
+
+    private const string MarkerSuffix = "-effects";
     private const string Prefix = "state-";
     private const string Suffix = ".db";
     private const string FailedSuffix = ".failed";
@@ -25,6 +35,9 @@ internal sealed class Generations
     private volatile bool _isRebuilding;
     private long _images;
 
+    // The generation that an effects marker replaced, while its file is kept; otherwise zero.
+    private ulong _replaced;
+
     /// <summary>Finds the current generation and deletes files left over from a crash.</summary>
     /// <param name="disk">A disk rooted at the database's directory. A missing directory is created.</param>
     /// <param name="directory">The same directory, as the path prefix for SQLite.</param>
@@ -42,11 +55,14 @@ internal sealed class Generations
             }
         }
 
+        ReplicatesEffects = HasState && names.Contains(NameOf(_current) + MarkerSuffix, StringComparer.Ordinal);
+        _replaced = ReplicatesEffects ? _current - 1 : 0;
         foreach (string name in names)
         {
             bool isOlder =
                 name.StartsWith(Prefix, StringComparison.Ordinal)
                 && !name.StartsWith(NameOf(_current), StringComparison.Ordinal)
+                && !(ReplicatesEffects && name.StartsWith(NameOf(_replaced), StringComparison.Ordinal))
                 && !name.EndsWith(FailedSuffix, StringComparison.Ordinal);
             if (
                 isOlder
@@ -71,6 +87,12 @@ internal sealed class Generations
 
     /// <summary>The path of a state that is being restored.</summary>
     internal string Incoming => PathOf(IncomingName);
+
+    /// <summary>The disk, rooted at the database's directory.</summary>
+    internal IDisk Disk => _disk;
+
+    /// <summary>Whether the current state is in the page store.</summary>
+    internal bool ReplicatesEffects { get; private set; }
 
     /// <summary>Whether a state exists.</summary>
     internal bool HasState => _current > 0;
@@ -152,10 +174,6 @@ internal sealed class Generations
         }
     }
 
-    /// <summary>Replaces the incoming state with a copy. Neither file may be open.</summary>
-    /// <param name="image">The copy's path, from <see cref="NewImage"/>.</param>
-    internal void ReplaceIncoming(string image) => Replace(Incoming, image);
-
     /// <summary>Replaces a file with a copy. Neither file may be open.</summary>
     /// <param name="path">The path of the file to replace.</param>
     /// <param name="image">The copy's path, from <see cref="NewImage"/>.</param>
@@ -209,8 +227,87 @@ internal sealed class Generations
     /// Makes the incoming state the current one. The rename is the commit point. The file must be closed and complete,
     /// with no companion files.
     /// </summary>
-    /// <returns>The path of the previous state; null if there was none.</returns>
+    /// <returns>The path of the previous database file; null if there was none.</returns>
     internal string? Install()
+    {
+        string? before = RenameIncoming();
+        if (!ReplicatesEffects)
+        {
+            return before;
+        }
+
+        ReplicatesEffects = false;
+        DeleteReplaced();
+        _disk.DeleteIfExists(Path.GetFileName(before!));
+        _disk.DeleteIfExists(Path.GetFileName(before!) + MarkerSuffix);
+        return null;
+    }
+
+    /// <summary>
+    /// Makes the page store, which must be durable, the current state. The previous database file is kept until
+    /// <see cref="DeleteReplaced"/>.
+    /// </summary>
+    internal void InstallEffectsMarker()
+    {
+        ClearIncoming();
+        using (IDiskFile file = CreateIncoming())
+        {
+            WriteIncoming(file, EffectsMarker.Encode(), 0);
+        }
+
+        Create(NameOf(_current + 1) + MarkerSuffix).Dispose();
+        RenameIncoming();
+        ReplicatesEffects = true;
+        Volatile.Write(ref _replaced, _current - 1);
+    }
+
+    /// <summary>
+    /// Deletes the database file that the page store replaced, if that file is still kept. Thread-safe.
+    /// </summary>
+    /// <param name="setAside">Whether to keep the file for diagnosis instead, as <see cref="SetAside"/> does.</param>
+    internal void DeleteReplaced(bool setAside = false)
+    {
+        ulong replaced = Volatile.Read(ref _replaced);
+        if (replaced == 0)
+        {
+            return;
+        }
+
+        if (setAside)
+        {
+            SetAside(NameOf(replaced));
+        }
+        else
+        {
+            Delete(NameOf(replaced));
+        }
+
+        Interlocked.CompareExchange(ref _replaced, 0, replaced);
+    }
+
+    /// <summary>Durably deletes the files of a closed page store that is not the current state.</summary>
+    /// <remarks>The files that the store has set aside for diagnosis remain.</remarks>
+    internal void DeleteStore()
+    {
+        Invariant.Check(!ReplicatesEffects);
+        List<string> names =
+        [
+            .. _disk
+                .ListFiles(StoreDirectory)
+                .Where(static name => name != WrongName && !name.EndsWith(FailedSuffix, StringComparison.Ordinal)),
+        ];
+        foreach (string name in names)
+        {
+            _disk.Delete($"{StoreDirectory}/{name}");
+        }
+
+        if (names.Count > 0)
+        {
+            _disk.FlushDirectory(StoreDirectory);
+        }
+    }
+
+    private string? RenameIncoming()
     {
         using (IDiskFile file = _disk.Open(IncomingName, DiskAccess.ReadWrite))
         {
@@ -231,6 +328,13 @@ internal sealed class Generations
     /// </summary>
     internal void Fail()
     {
+        if (ReplicatesEffects)
+        {
+            // Otherwise the next start would take the file from before the switch for the current state.
+            DeleteReplaced();
+            FlushNames();
+        }
+
         _disk.Rename(NameOf(_current), NameOf(_current) + FailedSuffix);
         _disk.FlushDirectory(string.Empty);
     }

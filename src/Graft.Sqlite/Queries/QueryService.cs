@@ -48,10 +48,14 @@ internal sealed class QueryService(
         CancellationToken cancellation
     )
     {
-        (ReaderPool pool, Reader reader) = await readers().TakeAsync(asker, isStream: false, cancellation);
         SqlDescription? description = null;
-        await UseAsync(pool, reader, user, () => description = Description.Of(reader, sql.Span, cancellation));
-        return description!;
+        while (description is null)
+        {
+            (ReaderPool pool, Reader reader) = await readers().TakeAsync(asker, isStream: false, cancellation);
+            await UseAsync(pool, reader, user, () => description = Description.Of(reader, sql.Span, cancellation));
+        }
+
+        return description;
     }
 
     /// <inheritdoc cref="SqliteStateMachine.StreamAsync"/>
@@ -113,8 +117,8 @@ internal sealed class QueryService(
                 return result;
             }
 
-            // The query was preempted in favor of principals that had fewer readers. Retry on a later snapshot, which
-            // is just as valid.
+            // The query was preempted in favor of principals that had fewer readers, or the reader's generation was
+            // replaced. Retry on a later snapshot, which is just as valid.
             spent += time.GetElapsedTime(began);
         }
     }
@@ -133,7 +137,8 @@ internal sealed class QueryService(
         return result;
     }
 
-    // Runs an action on the reader's thread, and then returns the reader to the pool.
+    // Runs an action on the reader's thread, and then returns the reader to the pool. Runs nothing if the reader's
+    // generation has just been replaced.
     private async ValueTask UseAsync(ReaderPool pool, Reader reader, string? user, Action run)
     {
         // After an unexpected exception, a statement may still be active on the reader. That statement would keep the
@@ -141,7 +146,11 @@ internal sealed class QueryService(
         bool isReusable = false;
         try
         {
-            reader.Begin();
+            if (!reader.TryBegin())
+            {
+                return;
+            }
+
             await reader.Worker.RunAsync(() =>
             {
                 if (
@@ -156,6 +165,7 @@ internal sealed class QueryService(
                 var reads = ReadErrorWatch.Start();
                 run();
                 reads.ThrowIfFailed();
+                reader.Pin?.ThrowIfFailed();
             });
             reader.End();
             isReusable = true;
@@ -164,11 +174,12 @@ internal sealed class QueryService(
         {
             // The reader is still usable.
             reader.End();
-            isReusable = true;
+            isReusable = reader.Pin?.Pages.Failure is null;
             throw;
         }
         catch (SqliteException exception)
         {
+            reader.Pin?.ThrowIfFailed();
             failed(exception);
             throw;
         }

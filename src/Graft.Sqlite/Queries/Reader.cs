@@ -83,6 +83,11 @@ internal sealed class Reader : IDisposable
     /// <summary>Records the duration of each statement; null if durations are not recorded.</summary>
     internal StatementTimes? Times { get; init; }
 
+    /// <summary>
+    /// The version that the connection reads, which the reader owns; null if the connection reads a WAL database.
+    /// </summary>
+    internal ReaderPin? Pin { get; init; }
+
     internal StatementGate Gate { get; }
 
     internal SqliteWorker Worker { get; }
@@ -117,6 +122,20 @@ internal sealed class Reader : IDisposable
         Hooks.Dispose();
         Connection.Dispose();
         Functions.Dispose();
+        Pin?.Dispose();
+    }
+
+    /// <summary>Like <see cref="Begin"/>, for a pooled reader, which pins no version while idle.</summary>
+    /// <returns>False if the last commit is of another generation, so that this reader can't see it.</returns>
+    internal bool TryBegin()
+    {
+        if (Pin?.TryAcquire() == false)
+        {
+            return false;
+        }
+
+        Begin();
+        return true;
     }
 
     /// <summary>Takes a snapshot of the last commit. This is fast and can run on any thread.</summary>
@@ -207,6 +226,7 @@ internal sealed class Reader : IDisposable
             _end.Run();
         }
 
+        Pin?.Release();
         _isReading = false;
     }
 

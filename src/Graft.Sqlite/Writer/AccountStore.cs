@@ -23,6 +23,9 @@ internal sealed class AccountStore
     /// <summary>Whether the accounts have been loaded since startup.</summary>
     internal bool IsRead => Volatile.Read(ref _current) is not null;
 
+    /// <summary>Forgets the accounts, because the current ones could not be loaded.</summary>
+    internal void Forget() => Volatile.Write(ref _current, null);
+
     /// <summary>Loads the committed accounts.</summary>
     internal void Read(SqliteConnection connection)
     {

@@ -46,6 +46,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _starting = machine as IMachineStart;
         _rows = _disk is null ? null : new StateRows(State, context);
         _effects = new EffectsApplier(machine as IExecutingStateMachine, State, _rows);
+        Executing?.Attach(host.ReportNotice);
     }
 
     /// <summary>Whether the state can be compared with that of other nodes.</summary>

@@ -16,6 +16,16 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// </summary>
     bool CanExecute { get; }
 
+    /// <summary>Called once by the node that drives this state machine, before the state is opened.</summary>
+    /// <param name="alarm">Reports a problem that does not halt the node to the operator, from any thread.</param>
+    void Attach(Action<string> alarm) { }
+
+    /// <summary>
+    /// Returns why this node can't switch to effects, phrased to follow the node's name; null if it can. Called from
+    /// any thread.
+    /// </summary>
+    string? WhyNotSwitch() => null;
+
     /// <summary>
     /// Returns whether a command asks a group that still replicates commands to switch to effects. The leader passes
     /// such a command to an executor after all earlier entries have been applied. Called from any thread.

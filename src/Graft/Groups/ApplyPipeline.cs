@@ -107,6 +107,12 @@ internal sealed class ApplyPipeline
     /// <inheritdoc cref="IDiskStateMachine.FollowsClock"/>
     internal bool FollowsClock => _applier.FollowsClock;
 
+    /// <inheritdoc cref="IExecutingStateMachine.WhyNotSwitch"/>
+    internal string? WhyNotSwitch =>
+        _applier.Executing is { } machine
+            ? machine.WhyNotSwitch()
+            : "has a state machine that can't apply effects; pass the state machine to the node without a wrapper";
+
     /// <inheritdoc cref="ApplyDelay.NextDeadline"/>
     internal Instant NextDeadline => _applier.Delay?.NextDeadline ?? Instant.Never;
 

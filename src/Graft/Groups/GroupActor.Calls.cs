@@ -63,6 +63,13 @@ internal sealed partial class GroupActor
             (done, _) => done.SetResult((_core.LeaderSilence ?? TimeSpan.MaxValue, _services.Peers.ShortestTimeout))
         );
 
+    /// <inheritdoc cref="IExecutingStateMachine.WhyNotSwitch"/>
+    internal string? WhyNotSwitch => View.Halted is null ? _apply.WhyNotSwitch : "has stopped applying entries";
+
+    /// <inheritdoc cref="StateComparison.Evaluate"/>
+    internal Task<DigestVerdict> EvaluateComparisonAsync(LogIndex entry) =>
+        _inbox.InvokeAsync<DigestVerdict>((done, _) => done.SetResult(_comparison.Evaluate(entry)));
+
     /// <inheritdoc cref="RaftCore.IsMemberHalted"/>
     internal Task<bool> IsMemberHaltedAsync(NodeId member) =>
         _inbox.InvokeAsync<bool>((done, _) => done.SetResult(_core.IsMemberHalted(member)));

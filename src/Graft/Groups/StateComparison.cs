@@ -100,11 +100,14 @@ internal sealed class StateComparison(
         });
     }
 
+    /// <summary>Compares the digests that have been reported for an entry so far.</summary>
+    internal DigestVerdict Evaluate(LogIndex entry) => _digests.Evaluate(entry, core.Membership, core.Id);
+
     /// <summary>Handles a node's digest report from the log.</summary>
     internal void OnReport(DigestReport report)
     {
         _digests.Add(report.Entry, report.Node, report.Digest);
-        DigestVerdict verdict = _digests.Evaluate(report.Entry, core.Membership, core.Id);
+        DigestVerdict verdict = Evaluate(report.Entry);
         string? divergence = null;
         switch (verdict)
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -71,6 +72,7 @@ internal sealed class CallService(
                 CallMethod.Ready => await CheckReadyAsync(group),
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
+                CallMethod.CheckSwitch => CheckSwitch(group, request),
                 CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,
@@ -209,6 +211,14 @@ internal sealed class CallService(
             StatusExplanation.OfLeaderless(status)
         );
     }
+
+    private static CallReply CheckSwitch(GroupActor group, CallRequest request) =>
+        request.Caller.Node is not null
+            ? Done(Encoding.UTF8.GetBytes(group.WhyNotSwitch ?? "")) with
+            {
+                ChangedNothing = true,
+            }
+            : Malformed("a node's check before a switch to effects replication");
 
     private CallReply HandleNotification(CallRequest request)
     {

@@ -39,6 +39,9 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         }
     }
 
+    /// <summary>Creates the check that precedes a group's switch to effects replication.</summary>
+    internal SwitchPreflight PreflightOf(GroupActor group) => new(group, endpoint, clock);
+
     /// <summary>Routes a membership query or change to the leader.</summary>
     /// <param name="group">The group.</param>
     /// <param name="method">One of the three membership methods of <see cref="CallMethod"/>.</param>

@@ -33,6 +33,8 @@ public sealed class GraftGroup
     /// <summary>A consistent view of the group's state on this node.</summary>
     internal GroupView View => _actor.View;
 
+    internal SwitchPreflight SwitchPreflight => _leaderRequests.PreflightOf(_actor);
+
     /// <summary>The group's election timeout on this node.</summary>
     internal TimeSpan ElectionTimeout => _actor.ElectionTimeout;
 

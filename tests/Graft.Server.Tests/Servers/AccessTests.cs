@@ -147,6 +147,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.RenewSnapshot, ".....a")]
     [InlineData(CallMethod.ListGroups, ".....a")]
     [InlineData(CallMethod.Tell, ".....a")]
+    [InlineData(CallMethod.CheckSwitch, ".....a")]
     [InlineData(CallMethod.Wait, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]

@@ -33,13 +33,22 @@ public sealed record SqliteOptions
     /// </summary>
     public SqlTimeZone? TimeZone { get; init; }
 
+    /// <summary>
+    /// Gets the replication mode of a new database. The default is <see cref="ReplicationMode.Statements"/>. The node
+    /// that first agrees on an engine decides, so use the same value on all nodes. An existing database keeps its mode
+    /// until <c>SqliteDatabase.SwitchToEffectsAsync</c> is called. A state machine that the application wraps or drives
+    /// directly ignores this option.
+    /// </summary>
+    public ReplicationMode Replication { get; init; }
+
     /// <summary>Gets the maximum number of concurrent queries. Further queries wait. Must be positive.</summary>
     public int ReadersMax { get; init; } = 16;
 
     /// <summary>
     /// Gets the WAL size in bytes at which the WAL is checkpointed into the database. Must be positive. The WAL can
     /// grow larger while a query reads an old snapshot. At four times this size, new queries wait briefly and queries
-    /// that have run for a second are interrupted.
+    /// that have run for a second are interrupted. Under effects replication, the page store's journal is flushed at
+    /// this size, and is copied into the database at four times this size.
     /// </summary>
     public long WalBytesMax { get; init; } = 16 * 1024 * 1024;
 
@@ -51,8 +60,8 @@ public sealed record SqliteOptions
     public long TemporaryBytesMax { get; init; } = 4L << 30;
 
     /// <summary>
-    /// Gets the rate in bytes per second at which the database is read when nodes compare their states. Must be
-    /// positive.
+    /// Gets the rate in bytes per second at which the database is read when nodes compare their states, or
+    /// under effects replication, when its pages are verified in the background. Must be positive.
     /// </summary>
     public long DigestBytesPerSecond { get; init; } = 32 * 1024 * 1024;
 

@@ -1,0 +1,361 @@
+using System.Buffers.Binary;
+using Graft.Consensus;
+using Graft.Pages;
+using Graft.Storage;
+
+namespace Graft.Sqlite;
+
+/// <summary>
+/// The replica under effects replication: the database is a file in a page store, entries patch its pages, and readers
+/// pin its versions (docs/internals/sqlite-effects.md).
+/// </summary>
+internal sealed class EffectsReplica : IReplica
+{
+    private const int PageBytes = FixedSettings.PageSize;
+    private const int FreePageCountOffset = 36;
+    private const int FlushesPerFold = 4;
+
+    // The executor's copy, the log, and the new base file.
+    private const int VacuumCopies = 3;
+
+    private readonly ReplicaServices _services;
+    private readonly PageStore _store;
+    private readonly EffectsWriter _writer;
+    private readonly SettingsLoader _settings;
+    private readonly StructureCheck _structure;
+    private volatile OpenGeneration? _open;
+    private volatile bool _canExecute = true;
+
+    /// <summary>Recovers the directory's page store, or creates an empty one.</summary>
+    internal EffectsReplica(ReplicaServices services)
+    {
+        _services = services;
+        SqliteOptions options = services.Options;
+        _store = PageStore.Open(
+            services.Files.Disk,
+            Generations.StoreDirectory,
+            new PageStoreOptions
+            {
+                Inline = options.Inline,
+                OnDiskFull = services.OnDiskFull,
+                FlushBytes = options.WalBytesMax,
+                FoldBytes = long.CreateSaturating((Int128)options.WalBytesMax * FlushesPerFold),
+                ScrubBytesPerSecond = options.DigestBytesPerSecond,
+            }
+        );
+        _writer = new EffectsWriter(_store);
+        _settings = new SettingsLoader(services, _store);
+        _structure = new StructureCheck(services, PinForCheck);
+    }
+
+    public ReplicationMode Mode => ReplicationMode.Effects;
+
+    public LogIndex Durable => _store.Durable;
+
+    public bool IsDiscarded => _store.Failure is { IsStateLost: true };
+
+    public bool HasReplacement => _writer.HasReplacement;
+
+    public long DatabaseBytes => _store.Sizes.FileBytes;
+
+    public long JournalBytes => _store.Sizes.JournalBytes;
+
+    public ConnectionFactory Factory => Generation.Factory;
+
+    public DatabaseSettings? Settings => _settings.Current;
+
+    public ITransactionSource? TransactionSource => _open;
+
+    public (int Count, long SavedBytes) Forks => (_open?.Forks.Count ?? 0, 0);
+
+    /// <summary>Whether the store has a committed state. False if the store is new or was discarded.</summary>
+    internal bool HasState => _store.HasState;
+
+    /// <inheritdoc cref="PageStore.DiscardReason"/>
+    internal string? DiscardReason => _store.DiscardReason;
+
+    /// <inheritdoc cref="EffectsWriter.LastCommitted"/>
+    internal ExecutionId LastExecution => _writer.LastCommitted;
+
+    /// <summary>Whether this node has the agreed engine.</summary>
+    internal bool CanExecute => _canExecute;
+
+    /// <inheritdoc cref="StructureCheck.Damage"/>
+    internal string? Damage => _structure.Damage;
+
+    private OpenGeneration Generation => _open ?? throw ReplicaServices.NotOpen;
+
+    // Reading the settings parses the schema, which needs the writer thread's stack.
+    private bool LoadsSettings =>
+        _writer.HasReplacement || _writer.Traits.HasFlag(EffectsTraits.ChangesSettings) || _settings.IsRetryDue;
+
+    public IReadOnlyList<StateRow> Open()
+    {
+        // A killed process may have left the marker's name in the OS cache, where it can still be lost.
+        _services.Files.FlushNames();
+        _services.ReplaceReaders(() => OpenConnections(_settings.Load()));
+        CountFreePages();
+        return [.. _store.Rows.Select(static row => new StateRow(row.Key, row.Value))];
+    }
+
+    /// <inheritdoc cref="IExecutingStateMachine.StagePartAsync"/>
+    internal void Stage(int number, ReadOnlySpan<byte> part) => _writer.Stage(number, part);
+
+    /// <inheritdoc cref="IExecutingStateMachine.ApplyEffectsAsync"/>
+    internal bool Apply(in AppliedEffects applied)
+    {
+        var effects = SqlEffects.Read(applied.Effects.Span);
+        _writer.Apply(
+            effects,
+            applied.Id,
+            (long)applied.Effects.Length + applied.Result.Length + applied.Command.Length
+        );
+        _services.Queries.RecentResults.Record(applied.At.Index, applied.Result.ToArray());
+        _services.Transactions.RecordClock();
+        if (_open is { } open)
+        {
+            effects.ReportRowIds(open.Ids);
+            open.LastTime = open.Rules.FollowsClock ? applied.At.Clock : applied.At.Time;
+        }
+
+        if (effects.RejectsEngine && SqlAnswerCodec.Decode(applied.Result.ToArray()).FirstFailure is { } refusal)
+        {
+            _services.EngineConfig.RecordRefusal($"because {refusal.Message}");
+        }
+
+        return HasReplacement || effects.ChangesSettings;
+    }
+
+    public async ValueTask CommitAsync(StateCommit commit) =>
+        await _services.Writer.RunAsync(() => TryCommitShallow(commit), () => Commit(commit));
+
+    public void Install(StateCommit commit)
+    {
+        bool isVacuum = _writer.Cause == ReplacementCause.Vacuum;
+        bool wasTight = _services.Space is { IsTight: true };
+        _services.ReplaceReaders(() =>
+        {
+            _writer.Commit(commit);
+            if (!_services.Files.ReplicatesEffects)
+            {
+                _services.Files.InstallEffectsMarker();
+            }
+
+            _structure.Forget();
+            return OpenConnections(_settings.Load());
+        });
+        CountFreePages();
+        if (isVacuum && wasTight)
+        {
+            _services.RecordSpaceFreed();
+        }
+    }
+
+    public bool TryLeaveOpen() => !LoadsSettings;
+
+    public void Checkpoint() => _store.Flush();
+
+    public void RollBack() => _writer.RollBack();
+
+    public IStateImage Capture() => new EffectsImage(PinForCheck(), _structure, DeleteStatementFile);
+
+    public SqliteImage CaptureForBackup()
+    {
+        (Reader reader, ConnectionFactory factory) = OnCurrentGeneration(static open =>
+            (open.OpenReader(PinKind.Protected), open.Factory)
+        );
+        try
+        {
+            reader.Begin();
+            return new SqliteImage(reader, factory, _services.Files, _structure.Suspect);
+        }
+        catch
+        {
+            reader.Dispose();
+            throw;
+        }
+    }
+
+    public IStateDigest BeginDigest()
+    {
+        using PagePin pin = _store.Pin(PinKind.Protected);
+        FileVersion file = StoredFile.Of(pin);
+        return new ChecksumDigest(file.PageCount, file.Checksum);
+    }
+
+    public IImageReceiver BeginRestore() => new EffectsImageReceiver(_writer);
+
+    public ScratchBytes? NewAnswer() => _open?.Forks.NewAnswer();
+
+    public void Suspect(SqliteException failure) => _structure.Suspect(failure);
+
+    public void CheckIntegrity()
+    {
+        try
+        {
+            // The first pass may have started in the middle of the file.
+            for (int passes = 0; passes < 2; )
+            {
+                passes += _store.Scrub(long.MaxValue) ? 1 : 0;
+            }
+
+            _structure.CheckAll();
+        }
+        catch (PageStoreException)
+        {
+            // The store has recorded its failure, which the next write reports.
+        }
+    }
+
+    public string[]? TakeRepair() => _structure.TakeRepair();
+
+    public void LoseForks() => _open?.Forks.Dispose();
+
+    /// <summary>Pins the newest version for the executor. Thread-safe.</summary>
+    internal ExecutorPin PinForExecutor()
+    {
+        PagePin pin = _store.Pin(PinKind.Protected);
+        return new ExecutorPin(StoredFile.Of(pin), pin, ExecutionTag.Read(pin.Version.Tag.Span));
+    }
+
+    /// <inheritdoc cref="StructureCheck.Report"/>
+    internal void ReportDamage(string damage) => _structure.Report(damage);
+
+    public void Retire()
+    {
+        Close();
+        _services.Files.DeleteStore();
+    }
+
+    public void Dispose()
+    {
+        _open?.Readers.AbortAll();
+        _open?.Readers.Retire(next: null);
+        Close();
+    }
+
+    private bool TryCommitShallow(StateCommit commit)
+    {
+        if (LoadsSettings)
+        {
+            return false;
+        }
+
+        Publish(commit);
+        return true;
+    }
+
+    private void Commit(StateCommit commit)
+    {
+        if (HasReplacement)
+        {
+            Install(commit);
+        }
+        else if (!TryCommitShallow(commit))
+        {
+            Publish(commit);
+
+            // After a power loss, a node without a quorum must not accept credentials that had already been revoked.
+            _store.Flush();
+            ReloadSettings();
+        }
+    }
+
+    private void Publish(StateCommit commit)
+    {
+        bool changesSchema = _writer.Traits.HasFlag(EffectsTraits.ChangesSchema);
+        _writer.Commit(commit);
+        Generation.SchemaNumber += changesSchema ? 1 : 0;
+        CountFreePages();
+    }
+
+    private void ReloadSettings()
+    {
+        Engine engine = _settings.Load();
+        if (engine.Fingerprint.Value == Generation.Engine.Fingerprint.Value)
+        {
+            Use(Generation.Engine);
+        }
+        else
+        {
+            _services.ReplaceReaders(() => OpenConnections(engine));
+        }
+    }
+
+    private ReaderPool OpenConnections(Engine engine)
+    {
+        OpenGeneration? before = _open;
+        var open = new OpenGeneration(_services, _store, engine) { LastTime = before?.LastTime ?? default };
+        _open = open;
+        Use(engine);
+        before?.Close();
+        return open.Readers;
+    }
+
+    private void Use(Engine engine)
+    {
+        ClusterEngineConfig config = _services.EngineConfig;
+        config.Current = engine;
+        _canExecute = config.InForce is not { } agreed || agreed.Value == engine.Fingerprint.Value;
+    }
+
+    private ReaderPin PinForCheck() =>
+        OnCurrentGeneration(open => new ReaderPin(_store, open.Factory, PinKind.Protected));
+
+    // Backups and checks start on any thread, possibly just as the generation is being closed.
+    private T OnCurrentGeneration<T>(Func<OpenGeneration, T> connect)
+    {
+        while (true)
+        {
+            OpenGeneration open = Generation;
+            try
+            {
+                return connect(open);
+            }
+            catch (SqliteException) when (open != _open)
+            {
+                // Try again on the new generation.
+            }
+        }
+    }
+
+    // The free pages decide whether a VACUUM has enough disk space.
+    private void CountFreePages()
+    {
+        if (_services.Space is not { } space)
+        {
+            return;
+        }
+
+        space.VacuumCopies = VacuumCopies;
+        space.Refresh();
+        if (space.IsTight)
+        {
+            using PagePin pin = _store.Pin(PinKind.Protected);
+            Span<byte> first = stackalloc byte[PageBytes];
+            StoredFile.Of(pin).Read(1, first);
+            space.SetReusable((long)BinaryPrimitives.ReadUInt32BigEndian(first[FreePageCountOffset..]) * PageBytes);
+        }
+    }
+
+    private void DeleteStatementFile()
+    {
+        try
+        {
+            _services.Files.DeleteReplaced();
+        }
+        catch (DiskException)
+        {
+            // The snapshot is valid regardless, and the next one tries again.
+        }
+    }
+
+    private void Close()
+    {
+        OpenGeneration? open = _open;
+        _open = null;
+        open?.Close();
+        _writer.Dispose();
+        _store.Dispose();
+    }
+}

@@ -1,0 +1,86 @@
+using Graft.Pages;
+
+namespace Graft.Sqlite;
+
+/// <summary>The connections to one generation of the database with one engine: readers and forks.</summary>
+internal sealed class OpenGeneration : ITransactionSource
+{
+    private readonly ReplicaServices _services;
+    private readonly PageStore _store;
+
+    internal OpenGeneration(ReplicaServices services, PageStore store, Engine engine)
+    {
+        (_services, _store, Engine, Factory) = (services, store, engine, services.OpenFiles(engine));
+        Readers = services.NewReaderPool(OpenIdleReader);
+        Forks = new PageForkStore(
+            Factory,
+            () => new ForkPin(StoredFile.Pin(store, PinKind.Cancelable)),
+            services.Space
+        );
+    }
+
+    public SqlRules Rules => Engine.Rules;
+
+    public DateTimeOffset LastTime { get; set; }
+
+    public GeneratedIds Ids { get; } = new();
+
+    public long SchemaNumber { get; set; }
+
+    internal Engine Engine { get; }
+
+    /// <summary>Opens real files, such as the copy for a backup.</summary>
+    internal ConnectionFactory Factory { get; }
+
+    internal ReaderPool Readers { get; }
+
+    internal PageForkStore Forks { get; }
+
+    public IFork TakeFork() => Forks.Take();
+
+    public bool TryRenew(IFork fork) => Forks.TryRenew(fork);
+
+    /// <summary>Opens a reader that pins the newest version until <see cref="Reader.End"/>. Thread-safe.</summary>
+    /// <exception cref="SqliteException">The database can't be read, or this object has been closed.</exception>
+    internal Reader OpenReader(PinKind kind)
+    {
+        var pin = new ReaderPin(_store, Factory, kind);
+        try
+        {
+            return new Reader(
+                pin.Pages.Open(),
+                pin.Pages.Factory.OpenFunctions(entryClock: false),
+                Rules,
+                _services.Time,
+                _services.Options.Inline
+            )
+            {
+                Times = Factory.Times,
+                Pin = pin,
+            };
+        }
+        catch
+        {
+            using (pin)
+            {
+                pin.ThrowIfFailed();
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>Loses all forks, and opens no more connections. The readers must be retired separately.</summary>
+    internal void Close()
+    {
+        Forks.Dispose();
+        Factory.Dispose();
+    }
+
+    private Reader OpenIdleReader()
+    {
+        Reader reader = OpenReader(PinKind.Cancelable);
+        reader.Pin!.Release();
+        return reader;
+    }
+}

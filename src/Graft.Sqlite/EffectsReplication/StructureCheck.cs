@@ -1,0 +1,147 @@
+namespace Graft.Sqlite;
+
+/// <summary>Runs SQLite's integrity checks on pinned versions, beside the writer. Thread-safe.</summary>
+/// <remarks>
+/// Pages that match their hashes are the same on every node, so damage in their structure raises an alarm and is never
+/// treated as a fault of this node. The page store itself handles a page that fails its hash.
+/// </remarks>
+/// <param name="services">The clock and the alarm.</param>
+/// <param name="pinNewest">Pins the newest version.</param>
+internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> pinNewest)
+{
+    // A client that can make SQLite report corruption must not be able to keep a check running.
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(10);
+
+    private readonly Lock _gate = new();
+    private bool _isChecking;
+    private long? _checkedAt;
+    private string[]? _repair;
+    private string? _damage;
+
+    /// <summary>The damage found in the current generation; null if none is known.</summary>
+    internal string? Damage => Volatile.Read(ref _damage);
+
+    /// <inheritdoc cref="CorruptionCheck.TakeRepair"/>
+    internal string[]? TakeRepair() => Interlocked.Exchange(ref _repair, null);
+
+    /// <summary>Forgets all findings, because another file has replaced the database.</summary>
+    internal void Forget()
+    {
+        lock (_gate)
+        {
+            (_checkedAt, _repair, _damage) = (null, null, null);
+        }
+    }
+
+    /// <summary>Records damage, and raises the alarm unless damage is already known.</summary>
+    internal void Report(string damage)
+    {
+        damage = damage.ReplaceLineEndings(" ");
+        if (Interlocked.CompareExchange(ref _damage, damage, null) is null)
+        {
+            services.Alarm?.Invoke(
+                $"The database is damaged on all nodes ({damage}). Requests that read the damaged pages fail. "
+                    + "Restore a backup, or restore the archive to a time before the damage."
+            );
+        }
+    }
+
+    /// <summary>Starts a full check in the background if an error suggests damage and no check is recent.</summary>
+    internal void Suspect(SqliteException failure)
+    {
+        lock (_gate)
+        {
+            if (
+                !CorruptionCheck.IsCorruption(failure)
+                || _isChecking
+                || (_checkedAt is { } checkedAt && services.Time.GetElapsedTime(checkedAt) < RecheckInterval)
+            )
+            {
+                return;
+            }
+
+            _isChecking = true;
+        }
+
+        _ = CheckInBackgroundAsync();
+    }
+
+    /// <summary>Checks all tables and indexes of the newest version. Needs a large stack.</summary>
+    /// <exception cref="SqliteException">The store has failed or is closed.</exception>
+    internal void CheckAll()
+    {
+        using ReaderPin pin = pinNewest();
+        List<string> faults = Run(pin, static database => IntegrityCheck.Faults(database), CancellationToken.None);
+        if (faults.Find(static fault => !IndexRepair.IsOfIndex(fault)) is { } damage)
+        {
+            Report(damage);
+        }
+        else if (faults.Count > 0)
+        {
+            Volatile.Write(ref _repair, [.. IndexRepair.StatementsFor(faults)]);
+        }
+    }
+
+    /// <summary>Runs the quick check that precedes a snapshot, and reports any damage.</summary>
+    /// <exception cref="OperationCanceledException">The check was canceled.</exception>
+    internal async ValueTask<bool> FindsDamageAsync(ReaderPin pin, CancellationToken cancellation)
+    {
+        List<string> faults = [];
+        using (SqliteWorker worker = NewWorker())
+        {
+            await worker.RunAsync(() =>
+                faults = Run(pin, static each => IntegrityCheck.Verdict(each) is { } fault ? [fault] : [], cancellation)
+            );
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        faults.ForEach(Report);
+        return faults.Count > 0;
+    }
+
+    // A check that can't finish finds nothing, for example on a node whose SQLite version can't parse the schema.
+    private static unsafe List<string> Run(
+        ReaderPin pin,
+        Func<SqliteConnection, List<string>> check,
+        CancellationToken cancellation
+    )
+    {
+        List<string> faults;
+        try
+        {
+            using SqliteConnection connection = pin.Pages.Open();
+            using CancellationTokenRegistration interrupt = cancellation.Register(() =>
+                connection.Library.Interrupt(connection.Handle)
+            );
+            faults = check(connection);
+        }
+        catch (SqliteException exception)
+        {
+            faults = CorruptionCheck.IsCorruption(exception) ? [exception.Message] : [];
+        }
+
+        return pin.Pages.Failure is null ? faults : [];
+    }
+
+    private async Task CheckInBackgroundAsync()
+    {
+        try
+        {
+            using SqliteWorker worker = NewWorker();
+            await worker.RunAsync(CheckAll);
+        }
+        catch (SqliteException)
+        {
+            // The database was closed, or the store has failed, which the next write reports.
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                (_isChecking, _checkedAt) = (false, services.Time.GetTimestamp());
+            }
+        }
+    }
+
+    private SqliteWorker NewWorker() => new("SQLite check", services.Options.Inline);
+}

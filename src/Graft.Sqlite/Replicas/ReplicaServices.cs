@@ -1,0 +1,161 @@
+using Graft.Consensus;
+using Graft.Storage;
+
+namespace Graft.Sqlite;
+
+/// <summary>The parts of a state machine that both replication modes use, and that outlive a change of mode.</summary>
+internal sealed class ReplicaServices
+{
+    private readonly Func<IReplica?> _current;
+    private volatile Generations? _files;
+    private volatile DiskSpace? _space;
+
+    // The readers of the open database, or of the previous database during a replacement.
+    private volatile ReaderPool? _readers;
+    private TemporaryBudget? _temporary;
+    private bool _hasFreedSpace;
+
+    /// <summary>Loads the SQLite library and starts the writer thread.</summary>
+    /// <param name="options">The validated options.</param>
+    /// <param name="current">Returns the replica in use; null before the database is opened.</param>
+    /// <exception cref="SqliteLibraryException">The library is missing or unusable.</exception>
+    internal ReplicaServices(SqliteOptions options, Func<IReplica?> current)
+    {
+        (Options, _current) = (options, current);
+#pragma warning disable RS0030 // The only fallback to the system clock, used to time queries.
+        Time = options.Time ?? TimeProvider.System;
+#pragma warning restore RS0030
+        Queries = new QueryService(() => _readers ?? throw NotOpen, Accounts, Suspect, NewAnswer, Time, options.Inline);
+        string? enginesDirectory = options is { Disk: null, Inline: false }
+            ? Path.GetFullPath(Path.Combine(options.Directory, "engines"))
+            : null;
+        EngineConfig = new ClusterEngineConfig(
+            new Engines(
+                new Engine(SqliteLibrary.Load(options.Library), options.ForeignKeys, options.Rules),
+                enginesDirectory,
+                followsForeignKeys: options.ExplicitForeignKeys is null
+            )
+        );
+        Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
+        Transactions = new TransactionManager(
+            () => current()?.TransactionSource ?? throw NotOpen,
+            Writer,
+            Accounts,
+            NewAnswer,
+            Time,
+            options.Inline
+        )
+        {
+            Failed = Suspect,
+        };
+    }
+
+    internal static InvalidOperationException NotOpen => new("The database isn't open.");
+
+    internal SqliteOptions Options { get; }
+
+    internal TimeProvider Time { get; }
+
+    /// <summary>The writer thread, which serializes changes to the state with the start of transactions.</summary>
+    internal SqliteWorker Writer { get; }
+
+    internal ClusterEngineConfig EngineConfig { get; }
+
+    internal AccountStore Accounts { get; } = new();
+
+    internal ExpensiveStatementCache ExpensiveStatements { get; } = new();
+
+    internal QueryService Queries { get; }
+
+    internal TransactionManager Transactions { get; }
+
+    /// <summary>Reports a problem to the operator, from any thread. Null unless a node drives the machine.</summary>
+    internal Action<string>? Alarm { get; set; }
+
+    /// <summary>The files in the database's directory.</summary>
+    internal Generations Files => _files ?? throw NotOpen;
+
+    /// <summary>Like <see cref="Files"/>, but null before the directory is opened.</summary>
+    internal Generations? FilesIfOpen => _files;
+
+    /// <summary>The disk's free space; null if it is not monitored.</summary>
+    internal DiskSpace? Space => _space;
+
+    /// <summary>Waits for disk space and returns whether to retry; null if writes do not wait.</summary>
+    internal Func<bool>? OnDiskFull { get; private set; }
+
+    /// <summary>Opens the directory of a group, and deletes the files left over from a crash.</summary>
+    internal void OpenDirectory(GroupId group)
+    {
+        string directory = Path.GetFullPath(Path.Combine(Options.Directory, group.ToString()));
+        OnDiskFull = Options.OnDiskFull;
+        if (Options is { Disk: null, Inline: false } or { FreeBytes: not null })
+        {
+            var space = Options.FreeBytes is { } free
+                ? new DiskSpace(free, DatabaseBytes)
+                : new DiskSpace(DiskSpace.FreeOn(directory), DatabaseBytes, DiskSpace.SizeOf(directory));
+            _space = space;
+            OnDiskFull = space.Await;
+        }
+
+        _temporary = new TemporaryBudget(Options.TemporaryBytesMax, _space);
+        var files = new Generations(Options.Disk ?? new FileDisk(directory), directory) { OnDiskFull = OnDiskFull };
+        if (Options.TracksRebuild)
+        {
+            files.TrackRebuild();
+        }
+
+        _files = files;
+    }
+
+    /// <summary>Creates a connection factory for real files in the database's directory.</summary>
+    internal ConnectionFactory OpenFiles(Engine engine)
+    {
+        string directory = Path.GetDirectoryName(Files.Current)!;
+        var factory = new ConnectionFactory(
+            engine,
+            directory,
+            Options.Disk is { } disk ? new DiskVfs(engine.Library, disk, Time) : null
+        );
+        factory.Writer.OnDiskFull = OnDiskFull;
+        factory.Writer.IsDiskFull = _space is { } space ? () => space.IsUsedUp : null;
+        factory.Temporary = _temporary;
+        factory.Times = Options.Inline ? null : Queries.Times;
+        return factory;
+    }
+
+    internal ReaderPool NewReaderPool(Func<Reader> open) =>
+        new(open, Options.ReadersMax, Time, watches: !Options.Inline);
+
+    /// <summary>
+    /// Moves queries to another generation of the database. Queries can start on any thread, and wait until the new
+    /// generation is open. Running queries finish on the old one.
+    /// </summary>
+    /// <param name="open">Opens the new generation and returns its readers.</param>
+    internal void ReplaceReaders(Func<ReaderPool> open)
+    {
+        ReaderPool? before = _readers;
+        before?.Close();
+        ReaderPool? next = null;
+        try
+        {
+            _readers = next = open();
+        }
+        finally
+        {
+            before?.Retire(next);
+        }
+    }
+
+    /// <summary>Records that a <c>VACUUM</c> has freed space on a nearly full disk.</summary>
+    internal void RecordSpaceFreed() => Volatile.Write(ref _hasFreedSpace, true);
+
+    /// <summary>Returns whether space was freed since the last call. Thread-safe.</summary>
+    internal bool TakeSpaceFreed() => Interlocked.Exchange(ref _hasFreedSpace, false);
+
+    private long DatabaseBytes() => _current()?.DatabaseBytes ?? 0;
+
+    private void Suspect(SqliteException failure) => _current()?.Suspect(failure);
+
+    private ScratchBytes? NewAnswer() => _current()?.NewAnswer();
+}

@@ -1,0 +1,13 @@
+namespace Graft.Sqlite;
+
+/// <summary>Specifies what the Raft log of a SQLite database carries.</summary>
+public enum ReplicationMode
+{
+    /// <summary>The log carries SQL statements, and every node executes them.</summary>
+    Statements,
+
+    /// <summary>
+    /// The leader executes each request once, and the log carries the changed bytes of the database's pages.
+    /// </summary>
+    Effects,
+}

@@ -1,0 +1,103 @@
+namespace Graft.Sqlite;
+
+/// <summary><content>The node's interface for effects replication.</content></summary>
+public sealed partial class SqliteStateMachine : IExecutingStateMachine
+{
+    bool IExecutingStateMachine.CanExecute =>
+        _replica is EffectsReplica effects
+            ? effects.CanExecute
+            : EngineConfig.InForce is not { } agreed || agreed.Value == EngineConfig.Current.Fingerprint.Value;
+
+    /// <summary>The last committed execution; the default value under statement replication. Thread-safe.</summary>
+    internal ExecutionId LastExecution => (_replica as EffectsReplica)?.LastExecution ?? default;
+
+    /// <summary>The time that this node needs to read the whole database for a state comparison.</summary>
+    internal TimeSpan DigestTime => TimeSpan.FromSeconds(DatabaseBytes / _services.Options.DigestBytesPerSecond);
+
+    /// <summary>
+    /// Structural damage in pages that match their hashes, which is the same on every node; null if none is known.
+    /// Thread-safe.
+    /// </summary>
+    internal string? StructuralDamage => (_replica as EffectsReplica)?.Damage;
+
+    /// <summary>
+    /// Whether this node creates a new database with effects replication. Only a node that drives this state machine
+    /// directly, and has therefore attached the alarm, can open an executor.
+    /// </summary>
+    internal bool CreatesWithEffects =>
+        _services.Options.Replication == ReplicationMode.Effects
+        && _services.Alarm is not null
+        && EngineConfig.Engines.Own.Rules.AllowsEffects;
+
+    /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
+    internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
+
+    /// <summary>Encodes the command that switches to effects replication, and agrees on an engine if needed.</summary>
+    /// <param name="onlyIfNew">Whether the leader must reject the command for a database that already exists.</param>
+    internal byte[] SwitchCommand(bool onlyIfNew) =>
+        SqlCommandCodec.EncodeSwitch(EngineConfig.Engines.Own.Fingerprint, onlyIfNew);
+
+    void IExecutingStateMachine.Attach(Action<string> alarm) => _services.Alarm = alarm;
+
+    string? IExecutingStateMachine.WhyNotSwitch()
+    {
+        // The new base file, the log that carries it, and the next snapshot or the leader's scratch copy.
+        const int Copies = 3;
+        long needed = Copies * DatabaseBytes;
+        return _replica is StatementReplica && _services.Space is { } space && !space.HasSpaceFor(needed)
+            ? $"needs {(needed >> 20) + 1} MiB of free disk space beyond its reserve for three copies of the "
+                + $"database, but has {space.FreeBytes >> 20} MiB in total"
+            : null;
+    }
+
+    bool IExecutingStateMachine.SwitchesToEffects(ReadOnlyMemory<byte> command) => SqlExecutors.IsSwitch(command);
+
+    bool IExecutingStateMachine.NeedsIndex(ReadOnlyMemory<byte> command) => SqlExecutors.NeedsIndex(command);
+
+    ValueTask<ICommandExecutor> IExecutingStateMachine.OpenExecutorAsync(ExecutionId last, int partBytesMax)
+    {
+        IReplica replica = Replica;
+        var effects = replica as EffectsReplica;
+        var host = new ExecutorHost
+        {
+            Engines = EngineConfig.Engines,
+            Engine = EngineConfig.Current,
+            Files = _services.Files,
+            OpenFiles = _services.OpenFiles,
+            ExpensiveStatements = _services.ExpensiveStatements,
+            ReportDamage = damage => effects?.ReportDamage(damage),
+            Inline = _services.Options.Inline,
+            Time = _services.Time,
+            Space = _services.Space,
+            Pin = effects is null ? null : effects.PinForExecutor,
+            OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,
+            Observer = _services.Options.Observer,
+        };
+        return SqlExecutors.OpenAsync(host, last, partBytesMax);
+    }
+
+    async ValueTask IExecutingStateMachine.StagePartAsync(int number, ReadOnlyMemory<byte> part) =>
+        await _services.Writer.RunAsync(() => EffectsTarget().Stage(number, part.Span));
+
+    async ValueTask IExecutingStateMachine.DiscardPartsAsync() => await _services.Writer.RunAsync(RollBack);
+
+    async ValueTask<bool> IExecutingStateMachine.ApplyEffectsAsync(AppliedEffects effects)
+    {
+        // Patching pages needs little stack and less time than waking the writer thread.
+        bool mustCommit = false;
+        await _services.Writer.RunAsync(
+            () =>
+            {
+                Apply();
+                return true;
+            },
+            Apply
+        );
+        return mustCommit;
+
+        void Apply() => mustCommit = EffectsTarget().Apply(effects);
+    }
+
+    // Before the switch, effects go to the replica that will succeed the statement replica.
+    private EffectsReplica EffectsTarget() => (EffectsReplica)ReplicaFor(ReplicationMode.Effects);
+}

@@ -1,0 +1,121 @@
+using Graft.Consensus;
+
+namespace Graft.Sqlite;
+
+/// <summary><content>The cluster's engine and settings, and this node's proposals for them.</content></summary>
+public sealed partial class SqliteStateMachine
+{
+    /// <summary>
+    /// Returns a message for the operator about this node's SQLite engine, phrased to follow the node's name; null if
+    /// there is nothing to report. Thread-safe.
+    /// </summary>
+    /// <param name="members">The group's members.</param>
+    public string? ExplainLibrary(Membership members)
+    {
+        ArgumentNullException.ThrowIfNull(members);
+        if (_replica is EffectsReplica { CanExecute: false })
+        {
+            return $"does not have {InForce?.Description}, which the cluster uses, so it serves reads but can't lead. "
+                + "Restart it with the same release, library and settings as the other nodes";
+        }
+
+        return EngineConfig.Explain(members) is { } explanation
+            ? HasSpaceForUpgrade
+                ? explanation
+                : $"{explanation}. To switch, this node needs enough free disk space for a copy of the database"
+            : EngineConfig.Engines.LibraryCopyError is { } reason
+                ? "could not save a copy of its SQLite library, which is required to keep running during a "
+                    + $"rolling upgrade to a release with a different SQLite version: {reason}"
+                : null;
+    }
+
+    /// <summary>
+    /// Whether a command switches away from an engine that this node's own SQLite library can't provide. Thread-safe.
+    /// </summary>
+    internal bool LeavesOtherLibrary(ReadOnlyMemory<byte> command)
+    {
+        if (command.Span is not [SqlFormat.Version, (byte)SqlCommandKind.Renew, ..])
+        {
+            return false;
+        }
+
+        try
+        {
+            SqlCommandCodec.ReadRenewal(command[2..], out string previous);
+            return !EngineConfig.Engines.HasOwnLibrary(previous);
+        }
+        catch (SqlFormatException)
+        {
+            // A malformed command has no effect.
+            return false;
+        }
+    }
+
+    /// <summary>Whether the cluster uses the engine that this node was started with.</summary>
+    internal bool IsOwnInForce => EngineConfig.IsOwnInForce;
+
+    /// <summary>Returns the members that were not started with this node's engine.</summary>
+    internal IReadOnlyList<NodeId> Awaited(Membership members) => [.. EngineConfig.Awaited(members)];
+
+    /// <summary>The agreed engine; null if none has been agreed.</summary>
+    internal Fingerprint? InForce => EngineConfig.InForce;
+
+    /// <summary>
+    /// Returns the next command that this node must propose for the configured engine or time zone; null if there is
+    /// none.
+    /// </summary>
+    /// <param name="members">The group's members.</param>
+    /// <param name="isLeader">Whether this node is the leader. One proposal of the switch is enough.</param>
+    internal byte[]? NextProposal(Membership members, bool isLeader) =>
+        EngineConfig.NextProposal(_self, members, isLeader) is { } proposal && (IsOwnInForce || HasSpaceForUpgrade)
+            ? proposal
+        : members.Find(_self) is not null ? TimeZoneProposal
+        : null;
+
+    /// <summary>
+    /// Gets the time zone that SQL uses for local time; null until all members run a release that supports time zones.
+    /// Thread-safe.
+    /// </summary>
+    public SqlTimeZone? TimeZone =>
+        EngineConfig.Current.Rules.AgreesOnTimeZone && _replica?.Settings is { } settings
+            ? settings.AgreedTimeZone ?? SqlTimeZone.Utc
+            : null;
+
+    /// <summary>
+    /// Gets the cluster's time zone if this node was started with a different one; otherwise null. Thread-safe.
+    /// </summary>
+    public SqlTimeZone? OtherTimeZone =>
+        TimeZone is not null
+        && _replica?.Settings?.AgreedTimeZone is { } agreed
+        && _services.Options.TimeZone is { } configured
+        && configured.Name != agreed.Name
+            ? agreed
+            : null;
+
+    /// <summary>
+    /// Whether <c>DROP TABLE</c> runs the foreign key actions of the rows that reference the table, as of this node's
+    /// applied log. Null until all members run a release that has the setting; until then, <c>DROP TABLE</c> always
+    /// cascades. Thread-safe.
+    /// </summary>
+    internal bool? DropTableCascade =>
+        EngineConfig.Current.Rules.DropsWithoutCascade ? _replica?.Settings?.DropTableCascade : null;
+
+    /// <summary>Whether this node was started with a time zone.</summary>
+    internal bool HasConfiguredTimeZone => _services.Options.TimeZone is not null;
+
+    /// <summary>
+    /// The command that proposes this node's configured time zone; null if none is configured, or the cluster already
+    /// has one or cannot have one yet.
+    /// </summary>
+    internal byte[]? TimeZoneProposal =>
+        _services.Options.TimeZone is { } configured
+        && HasAgreed
+        && TimeZone is not null
+        && _replica?.Settings is { AgreedTimeZone: null }
+            ? SqlCommandCodec.Encode(configured, isFirst: true)
+            : null;
+
+    // A node that ran out of disk space during the engine switch would halt, and all nodes switch at the same time.
+    private bool HasSpaceForUpgrade =>
+        EngineConfig.NeedsNoCopy || _services.Space is not { } space || space.HasSpaceFor(DatabaseBytes);
+}

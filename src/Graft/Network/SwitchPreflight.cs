@@ -1,0 +1,97 @@
+using System.Text;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Checks that all members of a group can switch to effects replication. Runs on any member.</summary>
+/// <remarks>Witnesses are not checked, because they receive no payloads and have no state.</remarks>
+/// <param name="group">The group.</param>
+/// <param name="endpoint">The transport to other nodes.</param>
+/// <param name="clock">The node's clock.</param>
+internal sealed class SwitchPreflight(GroupActor group, Endpoint endpoint, NodeClock clock)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Asks every member, and then compares the members' states while writes continue.</summary>
+    /// <param name="compareTimeout">How long the members may take to compute their digests.</param>
+    /// <param name="cancellation">Cancels the check.</param>
+    /// <returns>The obstacle; null if there is none.</returns>
+    /// <exception cref="RejectedException">The comparison could not be started.</exception>
+    internal async Task<string?> FindObstacleAsync(TimeSpan compareTimeout, CancellationToken cancellation)
+    {
+        GroupStatus status = await group.GetGroupStatusAsync();
+        string?[] answers = await ContextTasks.WhenAllAsync(
+            status
+                .Membership.Members.ToArray()
+                .Where(static member => !member.IsWitness)
+                .Select(member => AskAsync(member.Id, member.Id == status.Node, cancellation))
+        );
+        string obstacles = string.Join("; ", answers.OfType<string>());
+        string? obstacle = obstacles.Length > 0 ? obstacles : await CompareAsync(compareTimeout, cancellation);
+        return obstacle is null ? null : status.WithNames(obstacle);
+    }
+
+    private async Task<string?> AskAsync(NodeId member, bool isSelf, CancellationToken cancellation)
+    {
+        string? obstacle;
+        try
+        {
+            obstacle = isSelf ? group.WhyNotSwitch : await CallAsync(member, cancellation);
+        }
+        catch (CallException exception)
+        {
+            obstacle = $"is unreachable ({exception.Message})";
+        }
+
+        return obstacle is null ? null : $"{member} {obstacle}";
+    }
+
+    private async Task<string?> CallAsync(NodeId member, CancellationToken cancellation)
+    {
+        CallReply reply = await endpoint.CallAsync(
+            member,
+            CallMethod.CheckSwitch,
+            group.Id,
+            default,
+            group.DefaultTimeout,
+            hops: 0,
+            cancellation
+        );
+        return reply.Status != ReplyStatus.Done ? "does not host the group yet, or runs an older release"
+            : reply.Body.IsEmpty ? null
+            : Encoding.UTF8.GetString(reply.Body.Span);
+    }
+
+    // The leader's copy becomes everyone's, and any member may be the leader by then, so all states must be equal.
+    private async Task<string?> CompareAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        Instant deadline = clock.Now + timeout;
+        LogIndex entry;
+        try
+        {
+            entry = (await group.WriteAsync(WriteForm.CompareStates, default, default, cancellation)).Index;
+        }
+        catch (UnknownOutcomeException unknown)
+        {
+            throw new RejectedException(
+                RejectReason.TimedOut,
+                $"The state comparison did not start: {unknown.Message}"
+            );
+        }
+
+        DigestVerdict verdict;
+        while ((verdict = await group.EvaluateComparisonAsync(entry)) == DigestVerdict.Open && clock.Now < deadline)
+        {
+            await Task.Delay(PollInterval, clock.Time, cancellation);
+        }
+
+        return verdict switch
+        {
+            DigestVerdict.Agree => null,
+            DigestVerdict.Open =>
+                $"not all members reported the digest of their state within {timeout.TotalSeconds:0} s",
+            _ => group.View.Divergence ?? "the members' states differ",
+        };
+    }
+}
