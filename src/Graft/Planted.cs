@@ -69,6 +69,10 @@ internal static partial class Planted
     internal const bool OvertakenLoadApplied = Id == nameof(OvertakenLoadApplied); // G01
 
     // Effects replication.
+    internal const bool ResultBeforeApply = Id == nameof(ResultBeforeApply); // H21
+    internal const bool OverlayKept = Id == nameof(OverlayKept); // H21
+    internal const bool ExecutedTwice = Id == nameof(ExecutedTwice); // I01
+    internal const bool FenceOvertakes = Id == nameof(FenceOvertakes); // I07
     internal const bool VoidTakenForDone = Id == nameof(VoidTakenForDone); // I07
 
     // Snapshots and the log's tail.

@@ -194,6 +194,7 @@ internal static class Repository
             "Requests",
             "State",
             "Applying",
+            "Pipeline",
             "Groups",
             "Writes",
             "Guards",

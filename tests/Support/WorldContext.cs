@@ -98,6 +98,12 @@ internal sealed class WorldContext : SynchronizationContext
         }
     }
 
+    /// <summary>
+    /// Blocks the caller, as if on a thread of its own, while all other work continues. Nested calls return in reverse
+    /// order.
+    /// </summary>
+    internal void Block(Task until) => RunUntil(until, TimeSpan.MaxValue);
+
     private void RunUntil(Task task, TimeSpan limit)
     {
         int busy = 0;

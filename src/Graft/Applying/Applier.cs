@@ -157,7 +157,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     internal void Submit(SuspendRequest suspend) => _queue.Add(suspend);
 
     /// <summary>Stops the loop after the current request. Queued requests fail immediately.</summary>
-    internal void Stop() => _queue.Stop();
+    /// <param name="disposeAfter">A task that must complete before the state machine is disposed, or null.</param>
+    internal void Stop(Task? disposeAfter = null) => _queue.Stop(disposeAfter);
 
     /// <summary>
     /// Stops waiting for the current request: fails the running reads, and terminates any external process that the
@@ -198,6 +199,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
     private async Task DisposeMachineAsync()
     {
+        await _queue.WaitForDisposalAsync();
         foreach (Task read in _concurrentReads)
         {
             await read;

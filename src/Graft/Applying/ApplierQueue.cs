@@ -19,6 +19,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     private Instant _commitAt = Instant.Never;
     private bool _isStopping;
     private bool _isClosed;
+    private Task? _disposeAfter;
 
     Instant IDeadline.QueuedFor { get; set; } = Instant.Never;
 
@@ -254,16 +255,20 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     /// <summary>
     /// Stops the queue. Queued requests fail immediately, because the current request may never finish.
     /// </summary>
-    internal void Stop()
+    /// <param name="disposeAfter">A task that must complete before the state machine is disposed, or null.</param>
+    internal void Stop(Task? disposeAfter = null)
     {
         lock (_gate)
         {
-            _isStopping = true;
+            (_isStopping, _disposeAfter) = (true, _disposeAfter ?? disposeAfter);
         }
 
         Close($"{group} is stopping.");
         _signal.Set();
     }
+
+    /// <summary>Waits until the state machine may be disposed.</summary>
+    internal Task WaitForDisposalAsync() => Volatile.Read(ref _disposeAfter) ?? Task.CompletedTask;
 
     /// <summary>Closes the queue. Later requests are rejected as they are added.</summary>
     internal void Close(string reason)

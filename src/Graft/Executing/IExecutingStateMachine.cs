@@ -27,6 +27,22 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     string? WhyNotSwitch() => null;
 
     /// <summary>
+    /// The free space on the state's disk, or the maximum value if that is unknown. Read very frequently, from any
+    /// thread, and must return immediately.
+    /// </summary>
+    long FreeBytes => long.MaxValue;
+
+    /// <summary>
+    /// The capacity of that disk, or the maximum value if that is unknown. Read like <see cref="FreeBytes"/>.
+    /// </summary>
+    long DiskBytes => long.MaxValue;
+
+    /// <summary>
+    /// The size that a snapshot would have, or zero if that is unknown. Read like <see cref="FreeBytes"/>.
+    /// </summary>
+    long StateBytes => 0;
+
+    /// <summary>
     /// Returns whether a command asks a group that still replicates commands to switch to effects. The leader passes
     /// such a command to an executor after all earlier entries have been applied. Called from any thread.
     /// </summary>

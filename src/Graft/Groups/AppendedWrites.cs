@@ -7,7 +7,7 @@ namespace Graft;
 /// A write is decided when the entry at the write's index is applied. If that entry has the write's term, the entry is
 /// this command; otherwise the command will never be applied. This rule prevents bug I07 (docs/internals/museum.md).
 /// </remarks>
-internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMeters meters)
+internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIntake intake, GroupMeters meters)
 {
     // Writes appended by this node and not yet decided, in log order.
     private readonly Queue<PendingWrite> _undecided = new();
@@ -21,6 +21,11 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
     /// <summary>The size in the log of the current term's undecided writes.</summary>
     internal long Bytes { get; private set; }
 
+    /// <summary>
+    /// The writes whose entries were void, in log order. They have had no effect, and count as queued again.
+    /// </summary>
+    internal List<PendingWrite> Voided { get; } = [];
+
     /// <summary>Whether a caller is still waiting for any of the writes.</summary>
     internal bool HasCallers =>
         _undecided.Any(static write => !write.IsEnded) || _orphans.Exists(static write => !write.IsEnded);
@@ -29,6 +34,13 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
     {
         _undecided.Enqueue(write);
         Bytes += write.EntryBytes;
+    }
+
+    internal PendingWrite[] TakeVoided()
+    {
+        PendingWrite[] voided = [.. Voided];
+        Voided.Clear();
+        return voided;
     }
 
     /// <summary>Records that a quorum has the log up to the given index.</summary>
@@ -107,9 +119,21 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
                 )
             );
         }
+        else if (
+            outcome.IsVoid
+            || (Planted.ExecutedTwice && outcome.Fate == EffectsFate.Applied && write.Entry.Term != core.Term)
+        )
+        {
+            if (TryRequeue(write))
+            {
+                return;
+            }
+        }
         else if (outcome.Refusal == RejectReason.None)
         {
-            write.TryComplete(new WriteResult(outcome.Index, outcome.Answer));
+            // An entry with effects may carry only a summary of the result.
+            bool isExecuted = outcome.Fate == EffectsFate.Applied && write.Entry == outcome.Entry;
+            write.TryComplete(new WriteResult(outcome.Index, isExecuted ? write.Result : outcome.Answer));
         }
         else
         {
@@ -117,6 +141,28 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, GroupMe
         }
 
         write.Release();
+    }
+
+    private bool TryRequeue(PendingWrite write)
+    {
+        meters.Executions.CountVoid();
+        if (write.IsEnded || (write.Options.IsNeverHeld && write.Entry.Term != core.Term))
+        {
+            WriteIntake.Fail(
+                write,
+                new RejectedException(
+                    RejectReason.Superseded,
+                    $"The command was not applied: entry {write.Entry} was prepared for a different state.",
+                    core.Leader
+                )
+            );
+            return false;
+        }
+
+        write.ClearEntry();
+        intake.ReleaseBytes(-(write.Command.Length + 1));
+        Voided.Add(write);
+        return true;
     }
 
     private static Exception CreateRejectionError(PendingWrite write, in EntryOutcome outcome) =>

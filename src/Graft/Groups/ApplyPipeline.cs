@@ -175,7 +175,8 @@ internal sealed class ApplyPipeline
     }
 
     /// <summary>Stops submitting to the state machine. Queued callers fail immediately.</summary>
-    internal void Stop() => _applier.Stop();
+    /// <param name="disposeAfter">A task that must complete before the state machine is disposed, or null.</param>
+    internal void Stop(Task? disposeAfter) => _applier.Stop(disposeAfter);
 
     /// <summary>Waits for the state machine to stop, up to a timeout.</summary>
     internal async Task EndAsync()

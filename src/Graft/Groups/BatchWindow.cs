@@ -20,6 +20,7 @@ internal sealed class BatchWindow(RaftCore core)
     private LogIndex _last;
     private volatile bool _isBusy;
     private volatile bool _isCommitNear = true;
+    private volatile bool _isExecutionEndingSoon;
     private Instant _proposedAt;
 
     // Commit latency is measured for only one batch at a time, because under load the next batch is sent before the
@@ -49,6 +50,15 @@ internal sealed class BatchWindow(RaftCore core)
     /// Whether a batch is in flight and expected to commit soon, which will trigger the next turn. Thread-safe.
     /// </summary>
     internal bool IsCommitExpectedSoon => _isBusy && _isCommitNear;
+
+    /// <summary>
+    /// Records whether the leader is executing commands, and will start a turn to collect them within about a
+    /// millisecond.
+    /// </summary>
+    internal void SetExecutionEndingSoon(bool isEndingSoon) => _isExecutionEndingSoon = isEndingSoon;
+
+    /// <summary>Whether a turn follows soon, so that a new write need not start one. Thread-safe.</summary>
+    internal bool IsTurnExpectedSoon => IsCommitExpectedSoon || _isExecutionEndingSoon;
 
     /// <summary>Records that a batch was proposed.</summary>
     internal void Begin(LogIndex last, Instant now)

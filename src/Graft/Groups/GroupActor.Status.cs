@@ -6,6 +6,9 @@ namespace Graft;
 /// <summary><content>Detailed group status for operators.</content></summary>
 internal sealed partial class GroupActor
 {
+    /// <inheritdoc cref="GroupStatus.Execution"/>
+    internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
+
     /// <summary>
     /// Returns the group's detailed status. Never fails: a stopped group reports its last known status.
     /// </summary>
@@ -72,6 +75,7 @@ internal sealed partial class GroupActor
             Removed = raft is null ? view.Removed : _members.RemovedAt,
             ElectionTimeout = ElectionTimeout,
             IsWitness = view.IsWitness,
+            Execution = Execution,
         };
     }
 

@@ -53,7 +53,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         RestoredState restored,
         IStateMachine machine,
         ApplyCrashMarker crashMarker,
-        DivergenceMarker divergenceMarker
+        DivergenceMarker divergenceMarker,
+        ExecutionCrashMarker executionMarker
     )
         : base(services.Scheduler, services.Failure)
     {
@@ -129,23 +130,25 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         var deferral = new LeadershipDeferral(services, settings, _core, _apply, _poison, _log, ElectionTimeout);
         var outage = new OutageWatch(settings, _core, now => Compose(_core.Status(now), now));
         _leadership = new Leadership(services, Id, _core, deferral, outage, Meters, _inbox, ElectionTimeout);
-        _writes = new WriteProposer(
+        var path = new WritePath(
             services,
             settings,
             _core,
             random,
+            _inbox,
             _log,
             _apply,
             applier,
+            _snapshots,
             _poison,
             _members,
             deferral,
-            outage,
             _intake,
             window,
-            Meters,
-            services.Forward is { } forward ? write => forward(this, write) : null
+            Meters
         );
+        Action<PendingWrite>? forward = services.Forward is { } send ? write => send(this, write) : null;
+        _writes = new WriteProposer(path, executionMarker, outage, forward);
         _reads = new GroupReads(
             services,
             settings,
@@ -228,7 +231,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         {
             Conclude(now);
             SetDeadline(now);
-            if (_intake.WantsTurn || _core.IsHalted != (_apply.Halted is not null))
+            if (_writes.WantsTurn || _core.IsHalted != (_apply.Halted is not null))
             {
                 Schedule();
             }
@@ -287,7 +290,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
 
     private void HandleDiskResults(GroupInputs inputs, Instant now)
     {
-        if (_log.CheckSpace(_apply.IsMachineFull))
+        if (_log.CheckSpace(_apply.IsMachineFull || _writes.Pipeline is { Disk.IsReached: true }))
         {
             _leadership.Deferral.CheckNow(now);
         }
@@ -338,6 +341,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         }
 
         _snapshots.Consider();
+        _writes.Pipeline?.Disk.ConsiderSnapshot();
     }
 
     private void Conclude(Instant now)
@@ -575,7 +579,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _writes.Enqueue(pending.Writes);
         _announcer.Stop(reason);
         _quiescence.LeavePeers();
-        _apply.Stop();
+        _apply.Stop(disposeAfter: _writes.Pipeline?.StopAsync());
         _log.Close();
         _writes.EndAll(
             appended: write => new UnknownOutcomeException(reason, write.Id),

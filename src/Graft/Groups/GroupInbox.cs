@@ -53,6 +53,9 @@ internal sealed class GroupInbox(Actor actor)
     /// <summary>Schedules a turn.</summary>
     internal void Schedule() => actor.Schedule();
 
+    /// <inheritdoc cref="Actor.ScheduleInline"/>
+    internal void ScheduleInline() => actor.ScheduleInline();
+
     /// <summary>Whether writes have arrived since the last turn began.</summary>
     internal bool HasWrites
     {

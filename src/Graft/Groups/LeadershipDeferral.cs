@@ -3,8 +3,9 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Transfers leadership away when this node is unfit to lead: the state machine has halted, an entry suspected of
-/// crashing the process is being delayed, disk space is low, or the wall clock is ahead of the other voters' clocks.
+/// Transfers leadership away when this node is unfit to lead: the state machine has halted or can't execute commands,
+/// an entry suspected of crashing the process is being delayed, disk space is low, or the wall clock is ahead of the
+/// other voters' clocks.
 /// </summary>
 /// <remarks>
 /// An unfit node remains leader while no other node can take over, and retries the transfer later. The node can still
@@ -47,6 +48,13 @@ internal sealed class LeadershipDeferral(
     /// leader or no check is scheduled.
     /// </summary>
     internal Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <summary>Whether this leader replicates effects, but can't execute commands.</summary>
+    internal bool CannotExecute { get; set; }
+
+    /// <summary>Whether a leader that can't execute commands would transfer leadership in this turn.</summary>
+    internal bool HasSuccessorToExecute(Instant now) =>
+        now >= _deferredAt + (electionTimeout * Pause) && !core.IsTransferring && core.HasRunningSuccessor;
 
     /// <summary>Schedules an immediate check, because an event has made this node unfit.</summary>
     internal void CheckNow(Instant now) => NextDeadline = now;
@@ -109,6 +117,10 @@ internal sealed class LeadershipDeferral(
             core.TransferLeadership(target: null, electionTimeout, isLeaving: true, now);
             (_retryAt, NextDeadline) = (now + (electionTimeout * HaltedPause), now + (electionTimeout * Pause));
         }
+        else if (CannotExecute && HasSuccessorToExecute(now))
+        {
+            HandOverExecution(now);
+        }
         else if (now >= NextDeadline || (poison.IsDelayingSuspect && NextDeadline == Instant.Never))
         {
             _clock.Compare(now);
@@ -146,6 +158,25 @@ internal sealed class LeadershipDeferral(
             // Ignore a refusal, which means that no other node can take over now.
             core.TransferLeadership(target, electionTimeout, isLeaving: true, now);
             _deferredAt = now;
+        }
+    }
+
+    // Nodes don't report whether they can execute. Leadership moves through the voters in the order of their IDs, so
+    // that two unfit nodes can't keep it between them.
+    private void HandOverExecution(Instant now)
+    {
+        _deferredAt = now;
+        IEnumerable<NodeId> voters = core
+            .Membership.Members.ToArray()
+            .Select(static member => member.Id)
+            .Where(id => id != core.Id && !core.IsMemberHalted(id))
+            .OrderBy(id => unchecked(id.Value - core.Id.Value));
+        foreach (NodeId voter in voters)
+        {
+            if (core.TransferLeadership(voter, electionTimeout, isLeaving: true, now) == TransferRefusal.None)
+            {
+                return;
+            }
         }
     }
 

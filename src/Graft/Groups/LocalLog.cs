@@ -90,6 +90,11 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     /// <summary>Whether disk space is low for the log or for the state machine.</summary>
     internal bool IsLowOnSpace => _isLowOnSpace;
 
+    /// <summary>
+    /// Whether a snapshot must free as much space as possible. Under effects replication, even deletions fill the log.
+    /// </summary>
+    internal bool MustFreeSpace => _apply.ReplicatesEffects && IsDiskFull;
+
     /// <summary>The error with which the log failed, or null if there has been no failure.</summary>
     internal StorageFailedException? Failure { get; private set; }
 
@@ -309,7 +314,8 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     internal void AllowCompaction(Snapshot snapshot)
     {
         LogIndex last = snapshot.Last.Index;
-        ulong trailing = _services.Log.IsTooLong(Group) ? 0 : Math.Min(_settings.TrailingEntries, last.Value);
+        ulong trailing =
+            _services.Log.IsTooLong(Group) || MustFreeSpace ? 0 : Math.Min(_settings.TrailingEntries, last.Value);
 
         // A follower that lags by more bytes than the snapshot's size catches up faster from the snapshot.
         LogIndex sizeLimit = _lengths.Back(last, Math.Max(_settings.SnapshotLogBytes, snapshot.Bytes));

@@ -283,7 +283,7 @@ internal sealed class Snapshotter
                 _inbox.Post(now => OnWritten(written, now));
             }
 
-            Prune(_settings.SnapshotsKept);
+            Prune(_log.MustFreeSpace ? 1 : _settings.SnapshotsKept);
         }
         catch (StorageFailedException failure)
         {

@@ -49,7 +49,7 @@ internal sealed class WriteIntake
     /// <summary>
     /// Whether writes have arrived since the last turn began, and nothing else will trigger the next turn.
     /// </summary>
-    internal bool WantsTurn => !_window.IsCommitExpectedSoon && _inbox.HasWrites;
+    internal bool WantsTurn => !_window.IsTurnExpectedSoon && _inbox.HasWrites;
 
     /// <summary>Accepts a command for the log.</summary>
     /// <remarks>
@@ -100,7 +100,7 @@ internal sealed class WriteIntake
         _meters.Begin(write);
         ValueTask<WriteResult> task = write.Task;
         write.ListenTo(cancellation);
-        if (_window.IsCommitExpectedSoon)
+        if (_window.IsTurnExpectedSoon)
         {
             Enter(write);
         }
@@ -197,7 +197,7 @@ internal sealed class WriteIntake
         // that the batch has finished, or the turn that finishes the batch (which clears the flag first) sees this
         // write.
         Interlocked.MemoryBarrier();
-        if (!_window.IsCommitExpectedSoon)
+        if (!_window.IsTurnExpectedSoon)
         {
             _inbox.Schedule();
         }

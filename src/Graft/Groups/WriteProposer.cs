@@ -7,6 +7,9 @@ namespace Graft;
 /// <summary>
 /// Appends writes to the log if this node is the leader. Otherwise holds them or forwards them to the leader.
 /// </summary>
+/// <remarks>
+/// Under effects replication, a leader passes all writes to the <see cref="EffectsPipeline"/> instead.
+/// </remarks>
 internal sealed class WriteProposer
 {
     // The maximum number of entries per proposal, small enough that the core doesn't delay other work.
@@ -18,7 +21,7 @@ internal sealed class WriteProposer
     private readonly SeededRandom _random;
     private readonly LocalLog _log;
     private readonly ApplyPipeline _apply;
-    private readonly Applier _applier;
+    private readonly ProposalValidator _validator;
     private readonly PoisonEntry _poison;
     private readonly GroupMembers _members;
     private readonly LeadershipDeferral _deferral;
@@ -42,43 +45,21 @@ internal sealed class WriteProposer
     private Instant _expiresAt = Instant.Never;
 
     internal WriteProposer(
-        GroupServices services,
-        GroupSettings settings,
-        RaftCore core,
-        SeededRandom random,
-        LocalLog log,
-        ApplyPipeline apply,
-        Applier applier,
-        PoisonEntry poison,
-        GroupMembers members,
-        LeadershipDeferral deferral,
+        WritePath path,
+        ExecutionCrashMarker crashes,
         OutageWatch outage,
-        WriteIntake intake,
-        BatchWindow window,
-        GroupMeters meters,
         Action<PendingWrite>? forward
     )
     {
-        (_services, _settings, _core, _random, _log, _apply, _applier) = (
-            services,
-            settings,
-            core,
-            random,
-            log,
-            apply,
-            applier
-        );
-        (_poison, _members, _deferral, _outage, _intake, _window, _forward) = (
-            poison,
-            members,
-            deferral,
-            outage,
-            intake,
-            window,
-            forward
-        );
-        Appended = new AppendedWrites(core, apply, meters);
+        (_services, _settings, _core, _random) = (path.Services, path.Settings, path.Core, path.Random);
+        (_log, _apply, _validator, _poison) = (path.Log, path.Apply, path.Validator, path.Poison);
+        (_members, _deferral, _intake, _window) = (path.Members, path.Deferral, path.Intake, path.Window);
+        (Appended, _outage, _forward) = (path.Appended, outage, forward);
+        Pipeline = path.Applier.Executing is { } machine ? new EffectsPipeline(path, machine, crashes) : null;
     }
+
+    /// <summary>The write path for effects replication, or null if the state machine can't replicate effects.</summary>
+    internal EffectsPipeline? Pipeline { get; }
 
     /// <summary>The writes that have been appended to the log.</summary>
     internal AppendedWrites Appended { get; }
@@ -87,7 +68,11 @@ internal sealed class WriteProposer
     internal int Held => _held.Count;
 
     /// <summary>The earliest time at which a write may expire or the next batch is due.</summary>
-    internal Instant NextDeadline => Instant.Earlier(_expiresAt, _window.OpensAt);
+    internal Instant NextDeadline =>
+        Instant.Earlier(Instant.Earlier(_expiresAt, _window.OpensAt), Pipeline?.NextDeadline ?? Instant.Never);
+
+    /// <summary>Whether writes can make progress, and nothing else will trigger the next turn.</summary>
+    internal bool WantsTurn => _intake.WantsTurn || Pipeline is { WantsTurn: true };
 
     private GroupId Group => _settings.Group;
 
@@ -112,12 +97,18 @@ internal sealed class WriteProposer
     internal void Propose(Instant now)
     {
         bool isOpen = _window.IsOpen(now);
+        if (Pipeline is { } pipeline)
+        {
+            Advance(pipeline, isOpen, now);
+        }
+
         if (_arrived.Count == 0 && _held.Count == 0)
         {
             return;
         }
 
-        if (_core.Role != Role.Leader || _apply.Halted is not null)
+        // The pipeline of a switched group has left writes here only if this node can't act as the leader.
+        if (_core.Role != Role.Leader || _apply.Halted is not null || _apply.ReplicatesEffects)
         {
             ProposeSkips(now);
             ForwardHeld();
@@ -141,12 +132,57 @@ internal sealed class WriteProposer
         {
             int count = Math.Min(_arrived.Count - _taken, ProposedAtOnce);
             ReadOnlySpan<PendingWrite> writes = CollectionsMarshal.AsSpan(_arrived).Slice(_taken, count);
-            _taken += count;
+            writes = writes[..CountBeforeSwitch(writes)];
+            if (writes.IsEmpty && Pipeline!.TryBeginSwitch())
+            {
+                break;
+            }
+
+            if (writes.IsEmpty)
+            {
+                HoldOrForward(_arrived[_taken++]);
+                continue;
+            }
+
+            _taken += writes.Length;
             Propose(writes, now);
         }
 
-        _arrived.Clear();
+        _arrived.RemoveRange(0, _taken);
         _taken = 0;
+    }
+
+    private void Advance(EffectsPipeline pipeline, bool isOpen, Instant now)
+    {
+        PendingWrite[] returned = pipeline.Follow(now);
+        _arrived.InsertRange(0, returned);
+        if (!pipeline.IsActive)
+        {
+            return;
+        }
+
+        _arrived.InsertRange(0, _held);
+        _held.Clear();
+        foreach (PendingWrite write in _arrived)
+        {
+            _expiresAt = Instant.Earlier(_expiresAt, Instant.Earlier(write.Deadline, now + PendingRead.SweepInterval));
+        }
+
+        pipeline.Admit(_arrived, now);
+        _arrived.AddRange(pipeline.Advance(isOpen, now));
+    }
+
+    private int CountBeforeSwitch(ReadOnlySpan<PendingWrite> writes)
+    {
+        for (int i = 0; Pipeline is not null && i < writes.Length; i++)
+        {
+            if (Pipeline.IsSwitch(writes[i]))
+            {
+                return i;
+            }
+        }
+
+        return writes.Length;
     }
 
     private void Propose(ReadOnlySpan<PendingWrite> writes, Instant now)
@@ -160,7 +196,7 @@ internal sealed class WriteProposer
             {
                 _intake.Drop(write);
             }
-            else if ((_intake.ValidateBeforeProposal(write) ?? ValidateProposal(write)) is { } rejection)
+            else if ((_intake.ValidateBeforeProposal(write) ?? _validator.Validate(write)) is { } rejection)
             {
                 _intake.Refuse(write, rejection);
             }
@@ -199,34 +235,6 @@ internal sealed class WriteProposer
         }
     }
 
-    private RejectedException? ValidateProposal(PendingWrite write) =>
-        write.Form == WriteForm.SkipEntry && _poison.ValidateSkip(write.Command.Span) is { } reason
-            ? new RejectedException(RejectReason.SkipRefused, reason)
-        : write.Form == WriteForm.CreateGroup && !_members.ArePresent(write.Command)
-            ? new RejectedException(
-                RejectReason.MembersRefused,
-                $"The members of {Group} changed after they were listed for the new group. Retry the request."
-            )
-        : !HasDiskSpaceFor(write)
-            ? new RejectedException(
-                RejectReason.DiskFull,
-                $"The disk of {_core.Id}, the leader of {Group}, is full. Reads still work, as do commands that "
-                    + "free space, such as deletions. Free disk space to resume all writes."
-            )
-        : null;
-
-    // On a full disk, still allow commands that free space, and the session entries that they need. The log's space
-    // reserve covers them until the log itself rejects a write.
-    private bool HasDiskSpaceFor(PendingWrite write) =>
-        !_log.LacksSpace
-        && write.Form switch
-        {
-            WriteForm.Command => _applier.HasRoomFor(write.Command, _log.IsDiskFull),
-            WriteForm.OpenSession or WriteForm.CloseSession or WriteForm.KeepAlive => true,
-            WriteForm.Fence or WriteForm.SkipEntry => true,
-            _ => !_log.IsDiskFull,
-        };
-
     private void Append(EntryId first, int bytes, Instant now)
     {
         PayloadBlock block = _log.RentBlock(bytes);
@@ -239,7 +247,9 @@ internal sealed class WriteProposer
             var entry = new EntryId(first.Term, first.Index + (ulong)i);
             _entries.Add(StoredEntry.Born(entry, EntryKind.Command, Envelop(write, block, wall, session)));
             _intake.ReleaseBytes(write.Command.Length + 1);
-            write.SetEntry(entry);
+
+            // The command is void if an entry ahead, which is not applied yet, switches the group to effects.
+            write.SetEntry(entry, keepsCommand: Pipeline is not null);
             if (write.Form == WriteForm.SkipEntry)
             {
                 _poison.Decide(entry);
@@ -426,6 +436,12 @@ internal sealed class WriteProposer
     private void ExpireNow(Instant now)
     {
         _expiresAt = Appended.Expire(now);
+        if (Pipeline is { } pipeline)
+        {
+            _expiresAt = Instant.Earlier(_expiresAt, pipeline.Expire(now));
+            RefuseLate(Appended.Voided, now);
+        }
+
         RefuseLate(_held, now);
         RefuseLate(_arrived, now);
     }
@@ -474,6 +490,11 @@ internal sealed class WriteProposer
     /// <param name="other">Creates the error for the other writes, which this node has not appended.</param>
     internal void EndAll(Func<PendingWrite, Exception> appended, Func<PendingWrite, Exception> other)
     {
+        if (Pipeline is { } pipeline)
+        {
+            _held.AddRange([.. Appended.TakeVoided(), .. pipeline.Deactivate(_services.Clock.Now)]);
+        }
+
         Appended.EndAll(appended);
         RefuseHeld(other);
         foreach (PendingWrite write in _proposed)

@@ -17,13 +17,15 @@ internal sealed class GroupMeters
 
     internal GroupMeters(NodeMeters node, GroupId group, TimeProvider time)
     {
-        (_node, _time) = (node, time);
+        (_node, _time, Executions) = (node, time, new ExecutionCounters(time));
         Tag = new KeyValuePair<string, object?>("graft.group", group.ToString());
     }
 
     internal KeyValuePair<string, object?> Tag { get; }
 
     internal NodeMeters Node => _node;
+
+    internal ExecutionCounters Executions { get; }
 
     /// <summary>
     /// Starts measuring a command. A forwarded command is traced and timed end to end by the forwarding node.

@@ -40,6 +40,11 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     /// <summary>The write's log entry, or zero until the write is appended.</summary>
     internal EntryId Entry { get; private set; }
 
+    /// <summary>
+    /// The result of the leader's execution, which the caller receives only if the entry's effects are applied.
+    /// </summary>
+    internal ReadOnlyMemory<byte> Result { get; set; }
+
     /// <summary>The size of the write's entry. Set when the write is appended.</summary>
     internal int EntryBytes { get; private set; }
 
@@ -96,15 +101,20 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         _source.RunContinuationsAsynchronously = true;
     }
 
-    /// <summary>
-    /// Records the write's log entry. Releases the command's bytes, which the entry now holds, because the write may
-    /// take a long time to complete.
-    /// </summary>
-    internal void SetEntry(EntryId entry)
+    /// <summary>Records the write's log entry.</summary>
+    /// <param name="entry">The entry.</param>
+    /// <param name="keepsCommand">
+    /// Whether the command is needed again if the entry turns out to be void. Otherwise the bytes, which the entry now
+    /// holds, are released, because the write may take a long time to complete.
+    /// </param>
+    internal void SetEntry(EntryId entry, bool keepsCommand)
     {
         (Entry, EntryBytes) = (entry, Size);
-        Command = default;
+        Command = keepsCommand ? Command : default;
     }
+
+    /// <summary>Forgets the write's entry, which was void.</summary>
+    internal void ClearEntry() => (Entry, Result) = (EntryId.Zero, default);
 
     /// <summary>Registers the caller's token, which cancels the wait but not the command.</summary>
     internal void ListenTo(CancellationToken cancellation)
@@ -169,7 +179,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     {
         if (Interlocked.Decrement(ref _holders) == 0)
         {
-            Command = default;
+            (Command, Result) = (default, default);
             _source.Reset();
             _pool.Return(this);
         }

@@ -57,6 +57,7 @@ internal sealed class NodeGauges
         Gauge("graft.write.queue.size", "By", "Size of the writes waiting to be appended to the log.", static group =>
             group.QueuedBytes
         );
+        ObserveExecution();
         _meters.Meter.CreateObservableGauge(
             "graft.member.lag",
             MemberLags,
@@ -96,6 +97,68 @@ internal sealed class NodeGauges
             "{message}",
             "Number of messages to the member that were dropped. Dropped messages are sent again."
         );
+    }
+
+    private void ObserveExecution()
+    {
+        _meters.Meter.CreateObservableGauge(
+            "graft.group.effects",
+            () => Executions(static status => status.ReplicatesEffects ? 1L : 0L),
+            "{group}",
+            "1 if the group replicates effects, and 0 if it replicates statements."
+        );
+        _meters.Meter.CreateObservableGauge(
+            "graft.execution.queue.length",
+            () => Executions(static status => (long)status.QueueLength),
+            "{write}",
+            "Number of writes that the leader has admitted and not yet appended to the log."
+        );
+        _meters.Meter.CreateObservableCounter(
+            "graft.execution.commands",
+            () => Executions(static status => status.Executions),
+            "{command}",
+            "Number of commands that this node has executed as the leader."
+        );
+        _meters.Meter.CreateObservableCounter(
+            "graft.execution.time",
+            () => Executions(static status => status.ExecutionTime.TotalSeconds),
+            "s",
+            "Time that this node has spent executing commands as the leader."
+        );
+        _meters.Meter.CreateObservableCounter(
+            "graft.execution.effects.size",
+            () => Executions(static status => status.EffectBytes),
+            "By",
+            "Size of the effects that this node has appended to the log."
+        );
+        _meters.Meter.CreateObservableCounter(
+            "graft.execution.voids",
+            () => Executions(static status => status.VoidEntries),
+            "{entry}",
+            "Number of writes that this node appended in an entry that turned out to be void."
+        );
+        _meters.Meter.CreateObservableCounter(
+            "graft.execution.resets",
+            () => Executions(static status => status.Resets),
+            "{reset}",
+            "Number of times that this node has closed its executor."
+        );
+    }
+
+    // Only groups whose state machine can replicate effects report a value.
+    private List<Measurement<T>> Executions<T>(Func<ExecutionStatus, T> value)
+        where T : struct
+    {
+        List<Measurement<T>> values = [];
+        foreach (GroupActor group in _groups())
+        {
+            if (group.Execution is { } status)
+            {
+                values.Add(new Measurement<T>(value(status), group.Meters.Tag));
+            }
+        }
+
+        return values;
     }
 
     // Publish each counter at zero. A counter doesn't exist until a value is recorded, so an alert on increases would

@@ -150,13 +150,9 @@ internal sealed partial class NodeRuntime
             _log.Recovery.WasClean || _bootstrapped.ContainsKey(id) ? null
             : state.Log is [.., var run] ? run.Last
             : state.Snapshot?.Last.Index;
-        var crashMarker = new ApplyCrashMarker(
-            _seams.Disk,
-            id,
-            ApplyCrashMarker.ProgramOf(setup.Machine),
-            crashedAt,
-            Clock.WallTicks
-        );
+        ulong program = ApplyCrashMarker.ProgramOf(setup.Machine);
+        long startedAt = Clock.WallTicks;
+        var crashMarker = new ApplyCrashMarker(_seams.Disk, id, program, crashedAt, startedAt);
         var group = new GroupActor(
             _services!,
             _random.Fork(),
@@ -168,7 +164,16 @@ internal sealed partial class NodeRuntime
             state,
             setup.Machine,
             crashMarker,
-            new DivergenceMarker(_seams.Disk, id)
+            new DivergenceMarker(_seams.Disk, id),
+            new ExecutionCrashMarker(
+                _seams.Disk,
+                id,
+                program,
+                hasCrashed: crashedAt is not null,
+                startedAt,
+                Clock,
+                alarm => Alarm(alarm)
+            )
         );
         lock (_gate)
         {

@@ -11,4 +11,10 @@ public enum GroupAlarmKind
 
     /// <summary>Nodes that have applied the same entries have different states.</summary>
     StatesDiffer,
+
+    /// <summary>
+    /// The leader refuses to execute a command for some minutes, because its process crashed repeatedly while executing
+    /// that command.
+    /// </summary>
+    CommandRefused,
 }

@@ -129,6 +129,11 @@ public sealed record GroupStatus
     public required bool IsWitness { get; init; }
 
     /// <summary>
+    /// Gets the status of effects replication, or null if the state machine can only replicate commands.
+    /// </summary>
+    public ExecutionStatus? Execution { get; init; }
+
+    /// <summary>
     /// Gets the number of entries that are known to be committed but are not yet applied on this node.
     /// </summary>
     public ulong ApplyLag => Commit > Applied ? Commit - Applied : 0;

@@ -65,6 +65,12 @@ internal static class StatusExplanation
             yield return divergence;
         }
 
+        if (status.Execution?.Problem is { } problem)
+        {
+            yield return $"{status.Node} can't execute commands, so this node yields leadership to other nodes. "
+                + problem;
+        }
+
         if (status.Removed is { } removed)
         {
             yield return $"{status.Node} was removed by the membership change at index {removed}. "

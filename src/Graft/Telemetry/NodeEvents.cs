@@ -74,9 +74,12 @@ internal sealed partial class NodeEvents : Actor
 
     internal void Alarmed(GroupAlarmKind kind, string message, Exception? exception = null) =>
         Write(
-            kind == GroupAlarmKind.StatesDiffer
-                ? logger => Log.Differs(logger, message)
-                : logger => Log.Halted(logger, message, exception)
+            kind switch
+            {
+                GroupAlarmKind.StatesDiffer => logger => Log.Differs(logger, message),
+                GroupAlarmKind.CommandRefused => logger => Log.CommandRefused(logger, message),
+                _ => logger => Log.Halted(logger, message, exception),
+            }
         );
 
     internal void DiskFull(GroupId group) => Write(logger => Log.DiskFull(logger, _node, group));
@@ -484,6 +487,9 @@ internal sealed partial class NodeEvents : Actor
 
         [LoggerMessage(1221, LogLevel.Information, "{Node} became a candidate for {Group} in {Term}.")]
         internal static partial void Stands(ILogger logger, NodeId node, GroupId group, Term term);
+
+        [LoggerMessage(1222, LogLevel.Error, "{Message}")]
+        internal static partial void CommandRefused(ILogger logger, string message);
 
         [LoggerMessage(1220, LogLevel.Warning, "{Node}, {Group}: {What}{Since}")]
         internal static partial void Noted(ILogger logger, NodeId node, GroupId group, string what, string since);

@@ -15,7 +15,7 @@ namespace Graft.Tests.Machines;
 /// also throws if the node breaks the order of calls that <see cref="IExecutingStateMachine"/> promises.
 /// </remarks>
 /// <param name="store">The committed state. Pass the same store again to restart.</param>
-internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachine, IDigest
+internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachine, IDigest, IAsyncDisposable
 {
     internal const string Switch = "switch";
 
@@ -26,6 +26,15 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
         : this(new ToyStore()) { }
 
     public bool CanExecute { get; set; } = true;
+
+    public long FreeBytes { get; set; } = long.MaxValue;
+
+    public long DiskBytes { get; set; } = long.MaxValue;
+
+    public long StateBytes { get; set; }
+
+    /// <summary>Whether an executor was open when the machine was disposed. Null before the disposal.</summary>
+    internal bool? WasDisposedWithExecutor { get; private set; }
 
     public LogIndex Durable => store.Applied.Index;
 
@@ -53,6 +62,11 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
 
     /// <summary>Changes the output of a command's execution.</summary>
     internal Func<string, Execution, Execution>? Amend { get; set; }
+
+    /// <summary>
+    /// Delays the staging of a part and the application of effects until the returned task completes.
+    /// </summary>
+    internal Func<Task>? BeforeApply { get; set; }
 
     /// <summary>Runs before a part is staged, and may throw.</summary>
     internal Action<int>? OnStage { get; set; }
@@ -96,14 +110,14 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask StagePartAsync(int number, ReadOnlyMemory<byte> part)
+    public async ValueTask StagePartAsync(int number, ReadOnlyMemory<byte> part)
     {
+        await (BeforeApply?.Invoke() ?? Task.CompletedTask);
         Assert.Equal(StagedParts, number);
         Assert.Equal(store.Items, _items);
         OnStage?.Invoke(number);
         _staged.Write(part.Span);
         StagedParts++;
-        return ValueTask.CompletedTask;
     }
 
     public ValueTask DiscardPartsAsync()
@@ -115,6 +129,7 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
 
     public async ValueTask<bool> ApplyEffectsAsync(AppliedEffects effects)
     {
+        await (BeforeApply?.Invoke() ?? Task.CompletedTask);
         OnApply?.Invoke(effects);
         _staged.Write(effects.Effects.Span);
         string[] fields = TestCluster.Text(_staged.WrittenMemory).TrimEnd('\n').Split(':', 2);
@@ -138,6 +153,15 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
     {
         Assert.Equal(0, StagedParts);
         store.Commit(_items, commit);
+        return ValueTask.CompletedTask;
+    }
+
+    public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
+        !isDiskFull || command.Span.StartsWith("delete"u8);
+
+    public ValueTask DisposeAsync()
+    {
+        WasDisposedWithExecutor = Executor is not null;
         return ValueTask.CompletedTask;
     }
 

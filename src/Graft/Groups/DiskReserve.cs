@@ -1,0 +1,55 @@
+namespace Graft;
+
+/// <summary>Keeps a way out of a full disk for a group that replicates effects (docs/internals/effects.md).</summary>
+/// <remarks>
+/// Deleting data then consumes log space, which only a snapshot frees. The disk therefore counts as full while there is
+/// still space for one snapshot, and for a reserve that deletions may use.
+/// </remarks>
+internal sealed class DiskReserve(IExecutingStateMachine machine, ApplyPipeline apply, Snapshotter snapshots)
+{
+    private const long ReserveMax = 256 << 20;
+
+    /// <summary>Whether the free space is less than one snapshot and the reserve.</summary>
+    internal bool IsReached => apply.ReplicatesEffects && machine.FreeBytes - SnapshotBytes < Reserve;
+
+    private long Reserve => Math.Min(ReserveMax, machine.DiskBytes / 10);
+
+    // The amount of log that is worth a snapshot, and that a single small write may use.
+    private long Portion => Reserve / 16;
+
+    private long SnapshotBytes => machine.StateBytes > 0 ? machine.StateBytes : snapshots.NewestBytes;
+
+    /// <summary>Takes a snapshot if half of the reserve is used, and compacting the log would free space.</summary>
+    internal void ConsiderSnapshot()
+    {
+        if (
+            apply.ReplicatesEffects
+            && !apply.IsStaging
+            && apply.BytesSinceSnapshot > Portion
+            && machine.FreeBytes - SnapshotBytes < Reserve / 2
+        )
+        {
+            snapshots.Begin();
+        }
+    }
+
+    /// <summary>Checks that the log and the state have space for the effects of an execution.</summary>
+    /// <returns>The rejection, or null if the effects may be appended.</returns>
+    internal RejectedException? Validate(ExecutionJob job)
+    {
+        long needed = job.EffectsBytesMax + Math.Max(job.EffectsBytesMax, job.Execution.HeldBytes);
+        long free = machine.FreeBytes;
+
+        // Small effects may use the snapshot's space too. Otherwise nothing could be deleted while a snapshot is being
+        // written, or after another program has filled the disk.
+        long available = Math.Max(free - SnapshotBytes, Math.Min(Portion, free / 2));
+        return needed <= available
+            ? null
+            : new RejectedException(
+                RejectReason.DiskFull,
+                $"The command had no effect, because its changes need {needed} bytes of disk space on the leader, and "
+                    + $"only {available} bytes are available. Free disk space, or make the changes in smaller "
+                    + "portions. Deleting data also needs space."
+            );
+    }
+}

@@ -1,0 +1,278 @@
+using System.Runtime.InteropServices;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Storage;
+
+namespace Graft;
+
+/// <summary>
+/// Appends the entries of the <see cref="EffectsPipeline"/> to the log, and tracks them until they are applied.
+/// </summary>
+internal sealed class EffectsAppender(
+    GroupSettings settings,
+    RaftCore core,
+    LocalLog log,
+    PoisonEntry poison,
+    WriteIntake intake,
+    BatchWindow window,
+    AppendedWrites appended,
+    InFlightNumbers numbers,
+    ExecutionCounters counters
+)
+{
+    // The limits of one proposal, small enough that a turn stays short.
+    private const int BatchEntriesMax = 1024;
+    private const int BatchBytesMax = 1 << 20;
+
+    // The limits of the entries that are not applied yet: half of the core's limits for uncommitted entries.
+    private const int UnappliedEntriesMax = 32 << 10;
+    private const long UnappliedBytesMax = 32 << 20;
+
+    // Bounds the memory of a transfer, and the data that is queued ahead of a heartbeat.
+    private const int UnappliedPartsMax = 8;
+
+    // NodeOptions guarantees that the log accepts a command of the maximum size and this many bytes more.
+    private const int EntryOverhead = 128;
+
+    private readonly List<(QueuedWrite Queued, EffectsEncoder Effects)> _batch = [];
+    private readonly List<int> _sizes = [];
+    private readonly List<StoredEntry> _entries = [];
+    private readonly Queue<UnappliedEntry> _unapplied = new();
+    private int _batchBytes;
+    private long _unappliedBytes;
+
+    /// <summary>Whether everything that was appended has been applied.</summary>
+    internal bool IsIdle => _unapplied.Count == 0;
+
+    /// <summary>Whether more entries may be appended before some are applied.</summary>
+    internal bool HasRoom =>
+        _unapplied.Count < UnappliedEntriesMax
+        && _unappliedBytes < Math.Min(UnappliedBytesMax, settings.QueuedBytesMax);
+
+    internal bool HasRoomForPart => _unapplied.Count < UnappliedPartsMax;
+
+    internal bool IsBatchFull => _sizes.Count >= BatchEntriesMax || _batchBytes >= BatchBytesMax;
+
+    /// <summary>The size of the largest command that fits in an entry with effects.</summary>
+    internal int CommandBytesMax => CommandBytesMaxOf(settings);
+
+    /// <summary>Returns the maximum size of a part of large effects.</summary>
+    internal static int PartBytesMax(GroupSettings settings) => Math.Min(512 << 10, CommandBytesMaxOf(settings));
+
+    // Even the smallest log accepts entries of twice this minimum.
+    private static int CommandBytesMaxOf(GroupSettings settings) => Math.Max(settings.CommandBytesMax, 4 << 10);
+
+    /// <summary>Adds a write without effects to the batch.</summary>
+    internal void Add(QueuedWrite queued)
+    {
+        _batch.Add((queued, default));
+        AddSize(EntryEnvelope.SizeOf(queued.Envelope.Form, queued.Envelope.Session != 0, BodyOf(queued).Length));
+    }
+
+    /// <summary>Adds an executed write to the batch. The execution's parts must be in the log.</summary>
+    /// <returns>False if the execution depends on its index, and the entry would get another index.</returns>
+    internal bool TryAdd(QueuedWrite queued, ExecutionJob job)
+    {
+        var effects = new EffectsEncoder(
+            job.Id,
+            job.Base,
+            job.Confirmed,
+            job.PartsAppended,
+            job.Execution,
+            job.Command,
+            isNumbered: queued.Number != default,
+            CommandBytesMax + EntryOverhead
+        );
+        if (job.NeedsIndex && job.At.Index != core.Log.Last.Index + (ulong)(_sizes.Count + effects.Count))
+        {
+            queued.EntriesAhead = job.PartsAppended + effects.Count - 1;
+            return false;
+        }
+
+        _batch.Add((queued, effects));
+        for (int i = 0; i < effects.Count; i++)
+        {
+            AddSize(effects.SizeOf(i));
+        }
+
+        return true;
+    }
+
+    private void AddSize(int size)
+    {
+        _sizes.Add(size);
+        _batchBytes += size;
+    }
+
+    private static ReadOnlySpan<byte> BodyOf(QueuedWrite queued) => queued.IsFenced ? [] : queued.Write.Command.Span;
+
+    /// <summary>Appends the batch.</summary>
+    /// <returns>False if the core refused the batch, which <see cref="TakeBatch"/> then returns.</returns>
+    internal bool TryFlush(Instant now)
+    {
+        if (_batch.Count == 0)
+        {
+            return true;
+        }
+
+        if (Propose(CollectionsMarshal.AsSpan(_sizes), now) is not { } first)
+        {
+            return false;
+        }
+
+        PayloadBlock block = log.RentBlock(_batchBytes);
+        foreach (ref readonly (QueuedWrite Queued, EffectsEncoder Effects) each in CollectionsMarshal.AsSpan(_batch))
+        {
+            int start = _entries.Count;
+            int bytes = 0;
+            for (int i = 0; i < (each.Queued.Job is null ? 1 : each.Effects.Count); i++)
+            {
+                Memory<byte> payload = block.Take(_sizes[start + i]);
+                if (each.Queued.Job is null)
+                {
+                    each.Queued.Envelope.Write(BodyOf(each.Queued), payload.Span);
+                }
+                else
+                {
+                    each.Effects.Write(i, each.Queued.Envelope, payload.Span);
+                }
+
+                var id = new EntryId(first.Term, first.Index + (ulong)(start + i));
+                _entries.Add(StoredEntry.Born(id, EntryKind.Command, payload));
+                bytes += payload.Length;
+            }
+
+            OnAppended(each.Queued, _entries[^1].Id, bytes);
+        }
+
+        log.Append(CollectionsMarshal.AsSpan(_entries), block);
+        _entries.Clear();
+        ClearBatch();
+        return true;
+    }
+
+    /// <summary>Removes the writes that have been added and not appended.</summary>
+    internal QueuedWrite[] TakeBatch()
+    {
+        // An invariant violation may have interrupted TryFlush.
+        QueuedWrite[] writes =
+        [
+            .. _batch.Select(static each => each.Queued).Where(static queued => queued.Write.Entry == EntryId.Zero),
+        ];
+        ClearBatch();
+        return writes;
+    }
+
+    private void ClearBatch()
+    {
+        _batch.Clear();
+        _sizes.Clear();
+        _batchBytes = 0;
+    }
+
+    private void OnAppended(QueuedWrite queued, EntryId entry, int bytes)
+    {
+        PendingWrite write = queued.Write;
+        ExecutionJob? job = queued.Job;
+        Track(new UnappliedEntry(entry.Index, bytes, queued.Number, job?.Id ?? default, job?.HeldBytes ?? 0));
+        intake.ReleaseBytes(write.Command.Length + 1);
+        write.SetEntry(entry, keepsCommand: job is not null);
+        if (job is not null)
+        {
+            write.Result = job.Execution.Result;
+            counters.AddEffects(job.Execution.Effects.Length);
+            if (Planted.ResultBeforeApply)
+            {
+                write.TryComplete(new WriteResult(entry.Index, write.Result));
+            }
+        }
+        else if (write.Form == WriteForm.SkipEntry)
+        {
+            poison.Decide(entry);
+        }
+
+        write.Meters?.Append(write);
+        appended.Add(write);
+    }
+
+    /// <summary>Appends the next part of an execution. The batch must be empty.</summary>
+    internal bool TryAppendPart(QueuedWrite queued, ExecutionJob job, ReadOnlyMemory<byte> bytes, Instant now)
+    {
+        var part = new EffectsPart(job.Id, job.Base, job.PartsAppended, bytes);
+        if (Propose([part.Size], now) is not { } entry)
+        {
+            return false;
+        }
+
+        PayloadBlock block = log.RentBlock(part.Size);
+        Memory<byte> payload = block.Take(part.Size);
+        part.Write(queued.Envelope.WallTicks, payload.Span);
+        AppendAlone(entry, payload, block);
+        job.PartsAppended++;
+        counters.AddEffects(bytes.Length);
+        return true;
+    }
+
+    /// <summary>Makes all nodes discard their staged parts, by appending a keep-alive for no session.</summary>
+    internal void AbortTransfer(long wallTicks, long sessionTicks, Instant now)
+    {
+        int size = EntryEnvelope.SizeOf(WriteForm.KeepAlive, hasSession: false, command: 0);
+        if (Propose([size], now) is { } entry)
+        {
+            PayloadBlock block = log.RentBlock(size);
+            Memory<byte> payload = block.Take(size);
+            new EntryEnvelope(WriteForm.KeepAlive, wallTicks, 0, 0, 0, 0, sessionTicks).Write([], payload.Span);
+            AppendAlone(entry, payload, block);
+        }
+    }
+
+    private void AppendAlone(EntryId entry, Memory<byte> payload, PayloadBlock block)
+    {
+        log.Append([StoredEntry.Born(entry, EntryKind.Command, payload)], block);
+        Track(new UnappliedEntry(entry.Index, payload.Length, default, default, 0));
+    }
+
+    private EntryId? Propose(ReadOnlySpan<int> sizes, Instant now)
+    {
+        Proposal proposal = core.Propose(sizes, now);
+        if (!proposal.IsAppended)
+        {
+            return null;
+        }
+
+        window.Begin(proposal.Last.Index, now);
+        return proposal.First;
+    }
+
+    private void Track(in UnappliedEntry entry)
+    {
+        _unapplied.Enqueue(entry);
+        _unappliedBytes += entry.Bytes;
+        numbers.Add(entry.Number);
+    }
+
+    /// <summary>Stops tracking the entries up to an index.</summary>
+    /// <returns>The last execution among those entries, if any, and the memory that their executions held.</returns>
+    internal (ExecutionId Last, long HeldBytes) Settle(LogIndex through)
+    {
+        (ExecutionId last, long heldBytes) = (default, 0);
+        while (_unapplied.TryPeek(out UnappliedEntry entry) && entry.Index <= through)
+        {
+            _unapplied.Dequeue();
+            _unappliedBytes -= entry.Bytes;
+            numbers.Remove(entry.Number);
+            last = entry.Execution == default ? last : entry.Execution;
+            heldBytes += entry.HeldBytes;
+        }
+
+        return (last, heldBytes);
+    }
+
+    private readonly record struct UnappliedEntry(
+        LogIndex Index,
+        int Bytes,
+        SessionNumber Number,
+        ExecutionId Execution,
+        long HeldBytes
+    );
+}

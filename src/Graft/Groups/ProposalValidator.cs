@@ -1,0 +1,49 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Decides whether a leader may append a write now.</summary>
+internal sealed class ProposalValidator(
+    GroupId group,
+    RaftCore core,
+    LocalLog log,
+    Applier applier,
+    PoisonEntry poison,
+    GroupMembers members
+)
+{
+    /// <summary>Returns the rejection, or null if the write may be appended.</summary>
+    internal RejectedException? Validate(PendingWrite write) =>
+        write.Form == WriteForm.SkipEntry && poison.ValidateSkip(write.Command.Span) is { } reason
+            ? new RejectedException(RejectReason.SkipRefused, reason)
+        : write.Form == WriteForm.CreateGroup && !members.ArePresent(write.Command)
+            ? new RejectedException(
+                RejectReason.MembersRefused,
+                $"The members of {group} changed after they were listed for the new group. Retry the request."
+            )
+        : !HasDiskSpaceFor(write) ? CreateDiskFullError()
+        : null;
+
+    /// <summary>Returns the rejection if the log accepts no entries at all; otherwise null.</summary>
+    internal RejectedException? ValidateLogSpace() => log.LacksSpace ? CreateDiskFullError() : null;
+
+    private RejectedException CreateDiskFullError() =>
+        new(
+            RejectReason.DiskFull,
+            $"The disk of {core.Id}, the leader of {group}, is full. Reads still work, as do commands that "
+                + "free space, such as deletions. Free disk space to resume all writes."
+        );
+
+    // On a full disk, still allow commands that free space, and the session entries that they need. The log's space
+    // reserve covers them until the log itself rejects a write.
+    private bool HasDiskSpaceFor(PendingWrite write) =>
+        !log.LacksSpace
+        && write.Form switch
+        {
+            WriteForm.Command => applier.HasRoomFor(write.Command, log.IsDiskFull),
+            WriteForm.OpenSession or WriteForm.CloseSession or WriteForm.KeepAlive => true,
+            WriteForm.Fence or WriteForm.SkipEntry => true,
+            _ => !log.IsDiskFull,
+        };
+}

@@ -1,0 +1,29 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>
+/// The components of a group that the <see cref="WriteProposer"/> and the <see cref="EffectsPipeline"/> use.
+/// </summary>
+internal sealed record WritePath(
+    GroupServices Services,
+    GroupSettings Settings,
+    RaftCore Core,
+    SeededRandom Random,
+    GroupInbox Inbox,
+    LocalLog Log,
+    ApplyPipeline Apply,
+    Applier Applier,
+    Snapshotter Snapshots,
+    PoisonEntry Poison,
+    GroupMembers Members,
+    LeadershipDeferral Deferral,
+    WriteIntake Intake,
+    BatchWindow Window,
+    GroupMeters Meters
+)
+{
+    internal AppendedWrites Appended { get; } = new(Core, Apply, Intake, Meters);
+
+    internal ProposalValidator Validator { get; } = new(Settings.Group, Core, Log, Applier, Poison, Members);
+}

@@ -1,0 +1,35 @@
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>A write in the leader's queue, with the values that were stamped on admission.</summary>
+internal sealed class QueuedWrite(PendingWrite write, long wallTicks, ulong seed, long sessionTicks)
+{
+    internal PendingWrite Write => write;
+
+    /// <summary>The write's execution. Null while the write is waiting, and for an entry without one.</summary>
+    internal ExecutionJob? Job { get; set; }
+
+    /// <summary>Whether a fence is appended instead of the command, because the session will not accept it.</summary>
+    internal bool IsFenced { get; set; }
+
+    /// <summary>The number of entries that preceded the final entry when the command was last executed.</summary>
+    internal int EntriesAhead { get; set; }
+
+    internal EntryEnvelope Envelope =>
+        new(
+            IsFenced ? WriteForm.Fence : write.Form,
+            wallTicks,
+            seed,
+            write.Options.Session,
+            write.Options.Sequence,
+            write.Options.AnsweredBelow,
+            sessionTicks
+        );
+
+    /// <summary>The sequence number that the write's entry consumes, or the default value if there is none.</summary>
+    internal SessionNumber Number =>
+        write.Options.Session != 0 && write.Form is WriteForm.Command or WriteForm.Fence
+            ? new SessionNumber(write.Options.Session, write.Options.Sequence)
+            : default;
+}

@@ -1,0 +1,33 @@
+namespace Graft;
+
+/// <summary>
+/// The status of effects replication in one group on one node. The totals count from the node's start.
+/// </summary>
+public sealed record ExecutionStatus
+{
+    /// <summary>Gets whether the applied state has switched from replicating commands to replicating effects.</summary>
+    public bool ReplicatesEffects { get; init; }
+
+    /// <summary>Gets the number of writes that this leader has admitted and not yet appended to the log.</summary>
+    public int QueueLength { get; init; }
+
+    /// <summary>Gets the number of commands that this node has executed as the leader.</summary>
+    public long Executions { get; init; }
+
+    /// <summary>Gets the total time that this node has spent executing commands.</summary>
+    public TimeSpan ExecutionTime { get; init; }
+
+    /// <summary>Gets the total size in bytes of the effects that this node has appended to the log.</summary>
+    public long EffectBytes { get; init; }
+
+    /// <summary>Gets the number of this node's writes whose entry was void, and so had no effect.</summary>
+    public long VoidEntries { get; init; }
+
+    /// <summary>
+    /// Gets the number of times that this node has closed its executor and dropped the executor's state.
+    /// </summary>
+    public long Resets { get; init; }
+
+    /// <summary>Gets the reason that this leader can't execute commands, or null if there is no such problem.</summary>
+    public string? Problem { get; init; }
+}
