@@ -97,7 +97,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
         segment.Length += _pieces[0].Length + body.Length;
         if (segment.Length - _writebackOffset >= WritebackBytes)
         {
-            // Keeps the eventual fsync short, so that it doesn't delay the fsyncs of the Raft log.
+            // Only large transactions get here. One huge fsync would delay the fsyncs of the Raft log.
             segment.File.BeginFlush(_writebackOffset, segment.Length - _writebackOffset);
             _writebackOffset = segment.Length;
         }
@@ -108,7 +108,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
     /// <summary>Notes that the last record was a commit record, and that its frames have been indexed.</summary>
     internal void MarkCommitted(StoreState state)
     {
-        Active.LastState = state;
+        (Active.LastState, _writebackOffset) = (state, Active.Length);
         Publish(new(Active, Active.Length, _checksum, Active.Frames.Count, state, _committed.Position + SpilledBytes));
     }
 
@@ -136,7 +136,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
     {
         CommitPoint head = CreateSegment(directory, Active.Number + 1, _committed, rows);
         index.Add(head.Segment);
-        (_checksum, _writebackOffset, _headBytes) = (head.Checksum, 0, head.Length);
+        (_checksum, _writebackOffset, _headBytes) = (head.Checksum, head.Length, head.Length);
         Publish(head);
     }
 

@@ -1,0 +1,321 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using Graft.Consensus;
+using Graft.Simulation.Disks;
+using Graft.Storage;
+using Graft.Testing;
+
+namespace Graft.Pages.Tests.Store;
+
+public sealed class PageStoreTests
+{
+    private const int PageSize = 512;
+
+    private static readonly PageStoreOptions Small = StoreDriver.Small(PageSize);
+
+    private readonly SimulatedDisk _disk = new(new SeededRandom(1));
+
+    [Fact]
+    public void The_limit_on_retained_journal_cancels_only_the_oldest_query()
+    {
+        using PageStore store = OpenWithPages(4);
+        using PagePin oldest = store.Pin(PinKind.Cancelable);
+        CommitMany(store, 10);
+        using PagePin newer = store.Pin(PinKind.Cancelable);
+
+        CommitMany(store, 25);
+
+        Assert.Equal((true, false, 1), (oldest.IsCanceled, newer.IsCanceled, store.Sizes.PinsCanceled));
+        Assert.Throws<PinCanceledException>(() => FirstByte(oldest, 1));
+        Assert.Throws<PinCanceledException>(() => oldest.Version.File(0).ReadMany(1, new byte[4 * PageSize]));
+        Assert.Equal(10, FirstByte(newer, 1));
+        Assert.Null(store.Failure);
+    }
+
+    [Fact]
+    public void A_protected_pin_is_never_canceled_and_its_journal_is_freed_after_it()
+    {
+        using PageStore store = OpenWithPages(4);
+        PagePin snapshot = store.Pin(PinKind.Protected);
+        PagePin shared = snapshot.Share();
+        snapshot.Dispose();
+
+        CommitMany(store, 100);
+
+        Assert.Equal(0, FirstByte(shared, 1));
+        Assert.True(store.Sizes.JournalBytes > 100 * PageSize);
+        shared.Dispose();
+        CommitMany(store, 1);
+        Assert.True(store.Sizes.JournalBytes < Small.FoldBytes + Small.FlushBytes);
+    }
+
+    [Fact]
+    public void A_huge_transaction_spills_and_its_commit_cancels_no_query()
+    {
+        using PageStore store = OpenWithPages(1, Small with { FlushBytes = long.MaxValue });
+        using PagePin query = store.Pin(PinKind.Cancelable);
+        long used = _disk.UsedBytes;
+
+        store.File(0).SetPageCount(10_000);
+        for (uint page = 1; page <= 1000; page++)
+        {
+            store.File(0).Modify(page).Fill(7);
+        }
+
+        Assert.True(_disk.UsedBytes - used >= (1000 * PageSize) - Small.DirtyBytesMax);
+        long calls = _disk.CallCount;
+        store.Commit(new LogIndex(2), [], []);
+        Assert.Equal(1, _disk.CallCount - calls);
+        Assert.Equal(0, FirstByte(query, 1));
+    }
+
+    [Fact]
+    public void A_rollback_frees_the_spilled_pages()
+    {
+        using PageStore store = OpenWithPages(100);
+        long used = _disk.UsedBytes;
+        IPageFile file = store.File(0);
+        for (uint page = 1; page <= 100; page++)
+        {
+            file.Modify(page).Fill(7);
+        }
+
+        store.Rollback();
+
+        Assert.Equal((used, 0, false), (_disk.UsedBytes, store.UncommittedBytes, store.HasChanges));
+        Assert.Throws<InvalidOperationException>(() => file.SetPageCount(1));
+    }
+
+    [Fact]
+    public void Pinning_and_reading_a_hot_page_need_neither_allocations_nor_the_disk()
+    {
+        using PageStore store = OpenWithPages(4);
+        CommitMany(store, 1);
+        byte[] buffer = new byte[PageSize];
+        void Query()
+        {
+            using PagePin pin = store.Pin(PinKind.Cancelable);
+            pin.Version.File(0).Read(1, buffer);
+        }
+
+        Query();
+        (long allocated, long calls) = (GC.GetAllocatedBytesForCurrentThread(), _disk.CallCount);
+
+        Query();
+
+        Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - allocated);
+        Assert.Equal(calls, _disk.CallCount);
+    }
+
+    [Fact]
+    public void A_commit_changes_only_the_version_of_the_changed_file()
+    {
+        using PageStore store = OpenWithPages(1);
+        store.Create(1, 4096);
+        store.Commit(new LogIndex(2), [], []);
+
+        CommitMany(store, 1);
+
+        using PagePin pin = store.Pin(PinKind.Cancelable);
+        Assert.Equal((3, 2), (pin.Version.File(0).ChangedAt, pin.Version.File(1).ChangedAt));
+    }
+
+    [Fact]
+    public void A_commit_that_moves_the_applied_index_back_is_durable_at_once()
+    {
+        using PageStore store = OpenWithPages(1);
+        store.Commit(new LogIndex(50), [], []);
+        store.Flush();
+
+        store.Commit(new LogIndex(20), [], []);
+
+        Assert.Equal(new LogIndex(20), store.Durable);
+    }
+
+    [Fact]
+    public void A_wrong_state_is_kept_as_a_plain_file_once_its_readers_finish()
+    {
+        using PageStore store = OpenWithPages(2);
+        CommitMany(store, 3);
+        PagePin reader = store.Pin(PinKind.Cancelable);
+        store.File(0).Modify(2).Fill(9);
+
+        store.Replace(0, store.Stage(4096), setAside: true);
+        store.Commit(new LogIndex(9), [], []);
+
+        Assert.Equal(3, FirstByte(reader, 1));
+        reader.Dispose();
+        store.Fold();
+        byte[] expected = [.. Enumerable.Repeat<byte>(3, PageSize), .. new byte[PageSize]];
+        Assert.Equal(expected, _disk.ReadVisible("pages/wrong.db"));
+    }
+
+    [Fact]
+    public void Scrubbing_finds_a_damaged_page_that_the_cache_hides()
+    {
+        List<PageStoreException> reported = [];
+        using PageStore store = OpenWithPages(3, Small with { OnFailure = reported.Add });
+        store.Fold();
+        Assert.Equal([false, false, true], [store.Scrub(1), store.Scrub(1), store.Scrub(1)]);
+        using PagePin pin = store.Pin(PinKind.Cancelable);
+        FirstByte(pin, 3);
+        _disk.FlipBit("pages/base-0000000000000001.db", 2 * PageSize, 0);
+        Assert.Equal(0, FirstByte(pin, 3));
+
+        PageStoreException damage = Assert.Throws<PageStoreException>(() => store.Scrub(long.MaxValue));
+
+        Assert.Same(damage, Assert.Single(reported));
+        Assert.Contains("Page 3 in pages/base-0000000000000001.db", damage.Message, StringComparison.Ordinal);
+        _disk.Crash(CrashMode.LoseAll);
+        using var reopened = PageStore.Open(_disk, "pages", Small);
+        Assert.False(reopened.HasState);
+        Assert.NotNull(reopened.DiscardReason);
+        Assert.True(_disk.FileExists("pages/base-0000000000000001.db.failed"));
+    }
+
+    [Theory]
+    [InlineData("control")]
+    [InlineData("journal-00000001")]
+    [InlineData("base-0000000000000001.db")]
+    [InlineData("base-0000000000000001.hashes")]
+    public void A_missing_file_is_reported(string name)
+    {
+        OpenWithPages(1).Dispose();
+
+        _disk.Delete($"pages/{name}");
+
+        using var store = PageStore.Open(_disk, "pages", Small);
+        Assert.False(store.HasState);
+        Assert.Contains(name, store.DiscardReason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_full_disk_makes_the_store_fold_early()
+    {
+        int waits = 0;
+        using PageStore store = OpenWithPages(
+            4,
+            Small with
+            {
+                FoldBytes = long.MaxValue,
+                OnDiskFull = () => ++waits < 50,
+            }
+        );
+        store.Fold();
+        _disk.QuotaBytes = _disk.UsedBytes + (30 * PageSize);
+
+        CommitMany(store, 100);
+
+        Assert.InRange(waits, 1, 20);
+    }
+
+    [Fact]
+    public void A_newer_format_is_refused_and_left_untouched()
+    {
+        OpenWithPages(1).Dispose();
+        byte[] copy = _disk.ReadVisible("pages/control")[..512];
+        copy[8] = 2;
+        BinaryPrimitives.WriteUInt64LittleEndian(copy.AsSpan(504), XxHash3.HashToUInt64(copy.AsSpan(0, 504)));
+        using (IDiskFile control = _disk.Open("pages/control", DiskAccess.ReadWrite))
+        {
+            control.Write(copy, 0);
+        }
+
+        IReadOnlyList<string> files = _disk.VisibleFiles;
+
+        PageStoreException refusal = Assert.Throws<PageStoreException>(() => PageStore.Open(_disk, "pages", Small));
+
+        Assert.Contains("format version 2", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(files, _disk.VisibleFiles);
+    }
+
+    /// <summary>If this fails, raise <see cref="ControlFile.FormatVersion"/> and keep reading the old format.</summary>
+    [Fact]
+    public void The_bytes_of_format_version_1_do_not_change()
+    {
+        using PageStore store = OpenWithPages(2);
+        store.File(0).Modify(2).Fill(1);
+        store.Commit(new LogIndex(2), "tag"u8, [new StoreRow("a"u8.ToArray(), "b"u8.ToArray())]);
+        store.Fold();
+        store.File(0).SetPageCount(3);
+        store.File(0).Modify(1).Fill(2);
+        store.Commit(new LogIndex(3), [], [new StoreRow("a"u8.ToArray(), null)]);
+
+        IEnumerable<string> files = _disk.VisibleFiles.Select(path =>
+            $"{path} {Convert.ToHexString(XxHash3.Hash(_disk.ReadVisible(path)))}"
+        );
+
+        Assert.Equal(
+            [
+                "pages/base-0000000000000001.db B9FD67092A4FF1A5",
+                "pages/base-0000000000000001.hashes F20E2F38770C9570",
+                "pages/control 2DE109C1195A323C",
+                "pages/journal-00000002 8C384A96E55CCB06",
+            ],
+            files,
+            StringComparer.Ordinal
+        );
+    }
+
+    [Fact]
+    public void A_destroyed_store_stays_gone()
+    {
+        OpenWithPages(1).Dispose();
+        Assert.True(PageStore.Exists(_disk, "pages"));
+
+        PageStore.Destroy(_disk, "pages");
+
+        Assert.Empty(_disk.DurableFiles);
+        Assert.False(PageStore.Exists(_disk, "pages"));
+    }
+
+    [Fact]
+    public void Bad_arguments_leave_the_store_usable()
+    {
+        using PageStore store = OpenWithPages(1);
+
+        Assert.Throws<ArgumentOutOfRangeException>(() => store.Create(1, 1000));
+        Assert.Throws<ArgumentException>(() => store.Create(0, PageSize));
+        Assert.Throws<KeyNotFoundException>(() => store.Delete(1));
+        Assert.Throws<ArgumentOutOfRangeException>(() => store.File(0).Write(0, new byte[PageSize]));
+        Assert.Throws<ArgumentOutOfRangeException>(() => store.File(0).Write(2, new byte[PageSize]));
+        Assert.Throws<ArgumentOutOfRangeException>(() => store.File(0).Write(1, new byte[100]));
+
+        Assert.False(store.HasChanges);
+        CommitMany(store, 1);
+    }
+
+    [Fact]
+    public void Every_planted_bug_changes_some_line()
+    {
+        var bugs = new PlantedBugs(typeof(Planted), "Graft.Pages");
+
+        Assert.Equal(bugs.Listed.Order(StringComparer.Ordinal), bugs.Used.Order(StringComparer.Ordinal));
+    }
+
+    // Fills page 1 with 1, 2, and so on, in one commit each.
+    private static void CommitMany(PageStore store, int count)
+    {
+        for (int value = 1; value <= count; value++)
+        {
+            store.File(0).Modify(1).Fill((byte)value);
+            store.Commit(new LogIndex(2), [], []);
+        }
+    }
+
+    private static int FirstByte(PagePin pin, uint page)
+    {
+        byte[] bytes = new byte[PageSize];
+        pin.Version.File(0).Read(page, bytes);
+        return bytes[0];
+    }
+
+    private PageStore OpenWithPages(uint count, PageStoreOptions? options = null)
+    {
+        var store = PageStore.Open(_disk, "pages", options ?? Small);
+        store.Create(0, PageSize);
+        store.File(0).SetPageCount(count);
+        store.Commit(new LogIndex(1), [], []);
+        return store;
+    }
+}

@@ -1,0 +1,142 @@
+using System.Runtime.InteropServices;
+using Graft.Consensus;
+using Graft.Storage;
+using Graft.Testing;
+
+namespace Graft.Pages.Tests.Store;
+
+/// <summary>Runs readers against the writer and the store's own thread.</summary>
+public sealed class StoreThreadTests
+{
+    private const int PageSize = 512;
+    private const uint Pages = 8;
+
+    [Fact]
+    public async Task Readers_see_whole_versions_during_commits_rollbacks_folds_and_replacements()
+    {
+        using CancellationTokenSource limit = HangLimit.Start();
+        using var store = PageStore.Open(
+            new MemoryDisk(),
+            "pages",
+            StoreDriver.Small(PageSize) with
+            {
+                Inline = false,
+            }
+        );
+        Replace(store, 1);
+        using var done = CancellationTokenSource.CreateLinkedTokenSource(limit.Token);
+        long reads = 0;
+        Task[] readers =
+        [
+            StartReader(PinKind.Cancelable),
+            StartReader(PinKind.Cancelable),
+            StartReader(PinKind.Protected),
+        ];
+
+        ulong version = 1;
+        try
+        {
+            while (
+                (version < TestTier.Size(3_000UL, 100_000UL) || Volatile.Read(ref reads) < 1000)
+                && !readers.Any(static reader => reader.IsCompleted)
+            )
+            {
+                Write(store, ++version);
+            }
+        }
+        finally
+        {
+            await done.CancelAsync();
+            await Task.WhenAll(readers);
+        }
+
+        // Without further calls, the store's thread catches up.
+        store.BeginFlush();
+        Assert.True(SpinWait.SpinUntil(() => store.Durable.Value == version, HangLimit.Duration));
+        Assert.True(SpinWait.SpinUntil(() => store.Sizes.JournalBytes < 30 * PageSize, HangLimit.Duration));
+        Assert.Null(store.Failure);
+
+        Task StartReader(PinKind kind) =>
+            Task.Factory.StartNew(
+                () =>
+                {
+                    while (!done.IsCancellationRequested)
+                    {
+                        Read(store, kind);
+                        Interlocked.Increment(ref reads);
+                    }
+                },
+                limit.Token,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default
+            );
+    }
+
+    // Version v writes its number to page 1 + v % Pages, so the expected value of any page follows from the version.
+    private static ulong Expected(ulong version, uint page) => version + Pages - ((version + Pages + 1 - page) % Pages);
+
+    private static void Fill(Span<byte> page, ulong value) => MemoryMarshal.Cast<byte, ulong>(page).Fill(value);
+
+    private static void Write(PageStore store, ulong version)
+    {
+        if (version % 20 == 0)
+        {
+            for (uint page = 1; page <= Pages; page++)
+            {
+                Fill(store.File(0).Modify(page), 0);
+            }
+
+            store.Rollback();
+        }
+
+        if (version % 500 == 0)
+        {
+            Replace(store, version);
+            return;
+        }
+
+        uint changed = 1 + (uint)(version % Pages);
+        Fill(store.File(0).Modify(changed), Expected(version, changed));
+        store.Commit(new LogIndex(version), [], []);
+    }
+
+    private static void Replace(PageStore store, ulong version)
+    {
+        StagedFile file = store.Stage(PageSize);
+        file.SetPageCount(Pages);
+        for (uint page = 1; page <= Pages; page++)
+        {
+            Fill(file.Modify(page), Expected(version, page));
+        }
+
+        store.Replace(0, file);
+        store.Commit(new LogIndex(version), [], []);
+    }
+
+    private static void Read(PageStore store, PinKind kind)
+    {
+        using PagePin pin = store.Pin(kind);
+        Span<byte> bytes = stackalloc byte[PageSize];
+        try
+        {
+            for (uint page = 1; page <= Pages; page++)
+            {
+                if (page % 3 == 0)
+                {
+                    pin.Version.File(0).ReadMany(page, bytes);
+                }
+                else
+                {
+                    pin.Version.File(0).Read(page, bytes);
+                }
+
+                ulong expected = Expected(pin.Version.Applied.Value, page);
+                Assert.False(MemoryMarshal.Cast<byte, ulong>(bytes).ContainsAnyExcept(expected));
+            }
+        }
+        catch (PinCanceledException) when (kind == PinKind.Cancelable)
+        {
+            // This thread was descheduled for too many commits.
+        }
+    }
+}
