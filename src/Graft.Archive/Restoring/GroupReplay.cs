@@ -61,6 +61,25 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>Whether the archive ends before the requested time.</summary>
     internal bool IsEnd { get; private set; }
 
+    /// <summary>Waits for work, and calls an action about once a second until the work completes.</summary>
+    internal static async Task<T> WatchAsync<T>(Task<T> work, Action onSlow, TimeProvider clock)
+    {
+        while (!work.IsCompleted)
+        {
+            try
+            {
+                return await work.WaitAsync(DiskFullTimeout, clock);
+            }
+            catch (TimeoutException)
+            {
+                // The work may have completed since the timeout.
+                onSlow();
+            }
+        }
+
+        return await work;
+    }
+
     /// <summary>Restores the state at a restore point.</summary>
     /// <param name="restorePoint">
     /// The restore point. The first call accepts any restore point. Subsequent calls must specify a later one, by entry
@@ -285,20 +304,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
 
     // On a full disk the state machine waits for space to be freed, as a node should. A restore must report the error
     // to the user instead.
-    private async Task<T> FailIfFullAsync<T>(Task<T> work)
-    {
-        while (true)
-        {
-            try
-            {
-                return await work.WaitAsync(DiskFullTimeout, time);
-            }
-            catch (TimeoutException) when (!work.IsCompleted)
-            {
-                _machine!.Abandon();
-            }
-        }
-    }
+    private Task<T> FailIfFullAsync<T>(Task<T> work) => WatchAsync(work, _machine!.Abandon, time);
 
     private async Task DownloadAsync(ArchivedBase from, string file, CancellationToken cancellation)
     {
