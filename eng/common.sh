@@ -81,7 +81,8 @@ publish_if_stale() {
     if command -v flock >/dev/null; then
       flock 9
     fi
-    is_current "$2/.built" "${1%%/*}" || publish "$@"
+    # Build servers outlive the build, and would hold the lock until they exit if they inherited its descriptor.
+    is_current "$2/.built" "${1%%/*}" || publish "$@" 9>&-
   ) 9>"${build_tree:-$2-build}.lock" || exit $?
 }
 

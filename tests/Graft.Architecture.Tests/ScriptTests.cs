@@ -33,6 +33,30 @@ public sealed class ScriptTests
         Assert.True(process.ExitCode == 0, found);
     }
 
+    /// <summary>Otherwise the next <c>./graft</c> that has to build would wait until the build servers exit.</summary>
+    [Fact]
+    public void A_process_that_outlives_a_build_does_not_hold_the_build_lock()
+    {
+        Prerequisite.RequireProgram("flock");
+        const string Script = """
+            source eng/common.sh
+            folder=$(mktemp -d)
+            publish() { head -n 1 >"$folder/server" < <(exec sh -c 'echo $$; exec sleep 600'); }
+            publish_if_stale src/Graft.Cli "$folder/program"
+            flock --nonblock "$folder/program-build.lock" true
+            status=$?
+            kill "$(<"$folder/server")"
+            rm -r "$folder"
+            exit $status
+            """;
+        var start = new ProcessStartInfo("bash", ["-c", Script]) { WorkingDirectory = Repository.Root };
+
+        using Process process = Process.Start(start)!;
+        process.WaitForExit();
+
+        Assert.Equal(0, process.ExitCode);
+    }
+
     private static bool IsScript(string file)
     {
         using StreamReader text = File.OpenText(file);
