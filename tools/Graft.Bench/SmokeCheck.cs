@@ -53,13 +53,14 @@ internal static class SmokeCheck
     }
 
     // The smallest object is 24 bytes, so less than a sixth of that per entry must be overhead per append, segment or
-    // snapshot. Retry on failure: a pool grows only once, whereas a real per-entry allocation recurs.
+    // snapshot. A failure is measured again over more appends: that dilutes the one-time growth of a pool, but not a
+    // real per-entry allocation. Only the last attempt samples types, because the sampler itself allocates.
     private static async Task ExpectLeanFollowerAsync(List<string> failures)
     {
-        FollowerReport follower = await MeasureFollowerAsync();
-        for (int again = 0; again < 2 && follower.BytesPerEntry > EntryBytesMax; again++)
+        FollowerReport follower = await MeasureFollowerAsync(appends: 200, hasTypes: false);
+        if (follower.BytesPerEntry > EntryBytesMax)
         {
-            follower = await MeasureFollowerAsync();
+            follower = await MeasureFollowerAsync(appends: 4000, hasTypes: true);
         }
 
         if (follower.BytesPerEntry > EntryBytesMax)
@@ -74,12 +75,8 @@ internal static class SmokeCheck
         }
     }
 
-    private static Task<FollowerReport> MeasureFollowerAsync() =>
-        FollowerCommand.MeasureAsync(
-            Directory.Exists(Memory) ? Memory : Path.GetTempPath(),
-            appends: 200,
-            hasTypes: true
-        );
+    private static Task<FollowerReport> MeasureFollowerAsync(int appends, bool hasTypes) =>
+        FollowerCommand.MeasureAsync(Directory.Exists(Memory) ? Memory : Path.GetTempPath(), appends, hasTypes);
 
     // The index may use 64 MiB per ten million entries. Allocations must be per segment (every 200,000 entries), not
     // per entry.

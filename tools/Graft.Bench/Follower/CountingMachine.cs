@@ -1,7 +1,8 @@
 namespace Graft.Bench.Follower;
 
 /// <summary>A state machine that counts command bytes and stores nothing.</summary>
-internal sealed class CountingMachine : IStateMachine
+/// <param name="applied">Set after each batch.</param>
+internal sealed class CountingMachine(AutoResetEvent applied) : IStateMachine
 {
     private long _bytes;
 
@@ -15,6 +16,7 @@ internal sealed class CountingMachine : IStateMachine
             _bytes += batch[i].Length;
         }
 
+        applied.Set();
         return default;
     }
 

@@ -11,7 +11,8 @@ namespace Graft.Bench.Follower;
 /// Everything but the sockets is real: frames are decoded, entries are verified, the group's actor runs on the thread
 /// pool, the log writes and syncs on its own thread, and the applier feeds a state machine that doesn't allocate. Each
 /// append is sent after the previous one is acknowledged, and commits it. This is the worst case for actor turns per
-/// append.
+/// append. The state machine may lag by two appends at most, because a backlog would enlarge the buffer pools, and the
+/// allocations would then depend on how the threads are scheduled.
 /// </remarks>
 internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
 {
@@ -30,21 +31,27 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
 
     private readonly NodeRuntime _runtime;
     private readonly GroupActor _actor;
-    private readonly CountingMachine _machine = new();
+    private readonly CountingMachine _machine;
     private readonly Outbox _outbox = new(64 << 20, TimeProvider.System);
     private readonly BlockPool _pool = new();
     private readonly List<PeerMessage> _decoded = [];
     private readonly System.Collections.Concurrent.ConcurrentQueue<WireMessage> _messages = new();
     private readonly AutoResetEvent _acknowledged = new(initialState: false);
+    private readonly AutoResetEvent _applied = new(initialState: false);
     private readonly byte[] _payload = new byte[PayloadBytes];
     private WireEntry[] _entries = [];
     private EntryId _last;
     private ulong _sequence;
     private ulong _matched;
 
+    // The total size of the commands sent so far, and the same without the latest append.
+    private long _sentBytes;
+    private long _earlierBytes;
+
     /// <param name="directory">An empty directory for the log.</param>
     internal FollowerBenchmark(string directory)
     {
+        _machine = new CountingMachine(_applied);
         byte[] command = new byte[PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0)];
         new EntryEnvelope(WriteForm.Command, 1, 2, 0, 0, 0, 0).Write(command, _payload);
         var seams = new NodeSeams
@@ -84,7 +91,8 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
     internal FollowerReport.Row Measure(int entries, int appends)
     {
         _entries = new WireEntry[entries];
-        long commands = _machine.Bytes;
+        long appendBytes =
+            (long)entries * (PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0));
         ulong first = _last.Index.Value;
         long start = Stopwatch.GetTimestamp();
         long allocated = GC.GetTotalAllocatedBytes(precise: true);
@@ -96,24 +104,17 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
             }
 
             Append(_entries, null);
+
+            // All but the last two appends are certainly committed, but may not be applied yet, because
+            // acknowledgements wait only for the log.
+            WaitUntilApplied(_earlierBytes);
+            (_earlierBytes, _sentBytes) = (_sentBytes, _sentBytes + appendBytes);
         }
 
         TimeSpan elapsed = Stopwatch.GetElapsedTime(start);
         allocated = GC.GetTotalAllocatedBytes(precise: true) - allocated;
         double count = _last.Index.Value - first;
-
-        // All but the last two appends are certainly committed, but may not be applied yet, because acknowledgements
-        // wait only for the log.
-        long applied =
-            commands
-            + (
-                (long)(count - (2 * entries))
-                * (PayloadBytes - EntryEnvelope.SizeOf(WriteForm.Command, hasSession: false, 0))
-            );
-        bool isApplied = SpinWait.SpinUntil(() => _machine.Bytes >= applied, Timeout);
-        return isApplied
-            ? new FollowerReport.Row(entries, appends, count / elapsed.TotalSeconds, (double)allocated / appends)
-            : throw new BenchmarkFailedException("Timed out waiting for the committed entries to be applied.");
+        return new FollowerReport.Row(entries, appends, count / elapsed.TotalSeconds, (double)allocated / appends);
     }
 
     bool IPeers.Send(GroupId group, in Message message, ReadOnlySpan<StoredEntry> entries)
@@ -140,6 +141,18 @@ internal sealed class FollowerBenchmark : IPeers, IAsyncDisposable
     {
         await _runtime.StopAsync();
         _acknowledged.Dispose();
+        _applied.Dispose();
+    }
+
+    private void WaitUntilApplied(long bytes)
+    {
+        while (_machine.Bytes < bytes)
+        {
+            if (!_applied.WaitOne(Timeout))
+            {
+                throw new BenchmarkFailedException("Timed out waiting for the committed entries to be applied.");
+            }
+        }
     }
 
     private WireEntry Entry(EntryKind kind, ReadOnlyMemory<byte> payload, int place) =>

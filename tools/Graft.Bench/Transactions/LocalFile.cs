@@ -9,8 +9,9 @@ namespace Graft.Bench.Transactions;
 /// </summary>
 internal sealed class LocalFile
 {
-    // Every commit is synced. A client waits up to a minute for the write lock.
-    private const string Settings = "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; PRAGMA busy_timeout=60000";
+    // Every commit is synced. A client waits up to a minute for a lock. The timeout is set first, because the other
+    // pragmas read the file, which fails with SQLITE_BUSY_RECOVERY while another client rebuilds the WAL index.
+    private const string Settings = "PRAGMA busy_timeout=60000; PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL";
 
     private readonly string _path;
 
