@@ -5,6 +5,8 @@
 # The projects that take longest start first, so that none is left running alone at the end.
 readonly slowest=(EndToEnd Server Sqlite Simulation Storage Console Supervisor)
 
+readonly cli_output=artifacts/bin/Graft.Cli/release precompiled=artifacts/precompiled
+
 # give_up MESSAGE
 # A failure before the first test counts as a failed test, so that the last line never looks like success.
 give_up() {
@@ -109,15 +111,51 @@ install_tools() {
   fi
 }
 
-# Compiles the graft command ahead of time for the end-to-end tests, unless that has been done since the last build.
+# Succeeds if the graft command hasn't been rebuilt since it was precompiled.
+is_precompiled() {
+  [[ -f $precompiled/.made && -z $(find $cli_output -maxdepth 1 -type f -newer $precompiled/.made -print -quit) ]]
+}
+
+# Compiles the assemblies of the graft command ahead of time (ReadyToRun), which include most of the libraries. The
+# tests start more than a thousand processes, and JIT compilation dominates their startup time.
 precompile() {
-  local built=artifacts/bin/Graft.Cli/release
-  if [[ -f $built/precompiled/.made &&
-    -z $(find $built -maxdepth 1 -type f -newer $built/precompiled/.made -print -quit) ]]; then
-    return 0
-  fi
-  dotnet msbuild eng/precompile.proj -restore -t:Precompile -p:NuGetAudit=false -verbosity:quiet -nologo \
-    -nodeReuse:false
+  local crossgen name
+  rm -rf $precompiled
+  crossgen=$(dotnet msbuild eng/precompile.proj -restore -t:WriteOptions -getProperty:Crossgen -p:NuGetAudit=false \
+    -nodeReuse:false) || return
+
+  # Largest first, several at a time: one compiler process can't keep two cores busy.
+  # shellcheck disable=SC2012
+  ls -S $cli_output | while read -r name; do
+    case $name in
+      AWSSDK.* | Google.* | Grpc.* | OpenTelemetry* | YamlDotNet.* | Yarp.*) ;; # Few tests use these.
+      *.dll) echo "$name" ;;
+    esac
+  done | xargs -P "$(getconf _NPROCESSORS_ONLN)" -I {} \
+    "$crossgen" "$cli_output/{}" "-o:$precompiled/{}" "@$precompiled/options.rsp" >/dev/null || return
+  touch $precompiled/.made
+}
+
+# Gives each built program a folder "precompiled" beside its "release": hard links to the same files, but to the
+# precompiled version of an assembly where one exists. A test starts other programs from the folder with the same name
+# as its own.
+link_precompiled() {
+  local built assembly original replacements
+  for built in artifacts/bin/*/release; do
+    compgen -G "$built/*.runtimeconfig.json" >/dev/null || continue
+    rm -rf "${built%/*}/precompiled"
+    cp -R -l "$built" "${built%/*}/precompiled" || return
+
+    # MSBuild's copies keep their timestamp, so another timestamp means another version.
+    replacements=()
+    for assembly in "$precompiled"/*.dll; do
+      original=$cli_output/${assembly##*/}
+      if [[ ! $original -nt $built/${assembly##*/} && ! $original -ot $built/${assembly##*/} ]]; then
+        replacements+=("$assembly")
+      fi
+    done
+    ((${#replacements[@]} == 0)) || ln -f "${replacements[@]}" "${built%/*}/precompiled" || return
+  done
 }
 
 # run_jobs JOB...

@@ -37,7 +37,8 @@ internal sealed class ExampleProcess : IAsyncDisposable
     /// <summary>Returns the path of a project's build output.</summary>
     internal static string PathOf(string project)
     {
-        // The test runs from <artifacts>/bin/<project>/<configuration>.
+        // The test runs from <artifacts>/bin/<project>/<configuration>. Under ./test, the configuration is usually
+        // "precompiled".
         string configuration = new DirectoryInfo(AppContext.BaseDirectory.TrimEnd(Path.DirectorySeparatorChar)).Name;
         string folder = Path.Join(AppContext.BaseDirectory, "..", "..", project, configuration);
         return Path.GetFullPath(Path.Join(folder, $"{project}.dll"));
@@ -52,10 +53,7 @@ internal sealed class ExampleProcess : IAsyncDisposable
         params (string Name, string Value)[] environment
     )
     {
-        string program =
-            example == GraftCommand.Project ? GraftCommand.Program
-            : Path.IsPathRooted(example) ? example
-            : PathOf(example);
+        string program = Path.IsPathRooted(example) ? example : PathOf(example);
         Assert.True(File.Exists(program), $"{example} has not been built: {program}");
         string[] command = program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
         var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments.Select(WithPort)])

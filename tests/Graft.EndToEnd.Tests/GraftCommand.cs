@@ -10,8 +10,14 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
 {
     internal const string Project = "Graft.Cli";
 
-    /// <summary>The path of the program: precompiled by ./test, or else the regular build output.</summary>
-    internal static string Program { get; } = FindProgram();
+    /// <summary>
+    /// The pause before a command is repeated. Each run takes about a quarter of a second of CPU time, so polling
+    /// without a pause would occupy a core.
+    /// </summary>
+    internal static TimeSpan PollInterval { get; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The path of the program.</summary>
+    internal static string Program { get; } = ExampleProcess.PathOf(Project);
 
     /// <param name="input">Standard input.</param>
     /// <param name="typed">The arguments of <c>graft</c>.</param>
@@ -59,16 +65,5 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
                 process.Kill(entireProcessTree: true);
             }
         }
-    }
-
-    // The precompiled copy starts much faster, but is outdated after a later build.
-    private static string FindProgram()
-    {
-        string built = ExampleProcess.PathOf(Project);
-        string folder = Path.GetDirectoryName(built)!;
-        string precompiled = Path.Join(folder, "precompiled");
-        DateTime made = File.GetLastWriteTimeUtc(Path.Join(precompiled, ".made"));
-        bool isCurrent = Directory.GetFiles(folder).All(file => File.GetLastWriteTimeUtc(file) < made);
-        return isCurrent ? Path.Join(precompiled, Path.GetFileName(built)) : built;
     }
 }
