@@ -109,10 +109,10 @@ internal sealed class GraftNodes : IAsyncDisposable
     internal async Task<GraftCommand> UntilAsync(int code, params string[] typed)
     {
         GraftCommand ended;
-        do
+        while ((ended = await GraftCommand.RunAsync("", typed, Bound, Root)).Code != code)
         {
-            ended = await GraftCommand.RunAsync("", typed, Bound, Root);
-        } while (ended.Code != code);
+            await Task.Delay(GraftCommand.PollInterval, Bound);
+        }
 
         return ended;
     }

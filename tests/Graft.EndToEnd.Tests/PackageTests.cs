@@ -6,7 +6,7 @@ namespace Graft.EndToEnd.Tests;
 [Collection(nameof(PackageBuilds))]
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
-public sealed class PackageTests : IDisposable
+public sealed class PackageTests : IClassFixture<PackageTests.SharedFiles>, IDisposable
 {
     private static readonly (string Runtime, string File)[] Natives =
     [
@@ -22,7 +22,7 @@ public sealed class PackageTests : IDisposable
     private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly PageSession _session = new();
 
-    public PackageTests()
+    public PackageTests(SharedFiles shared)
     {
         Prerequisite.RequireLinuxX64();
 
@@ -31,8 +31,20 @@ public sealed class PackageTests : IDisposable
         _session.Environment["DPKG_DEB_COMPRESSOR_TYPE"] = "gzip";
         _session.Environment["DPKG_DEB_COMPRESSOR_LEVEL"] = "1";
 
+        // Prints the path of a package. Each kind is built once per test run.
+        _session.Environment["SHARED"] = shared.Root;
+        Type(
+            """
+            made() {
+              local path
+              [[ -f $SHARED/$1 ]] || { path=$("$GRAFT/package" "$1" | tail -n 1) && echo "$path" >"$SHARED/$1"; }
+              cat "$SHARED/$1"
+            }
+            """
+        );
+
         // Remove the wrapper around the build output, so that only the packaged program is tested.
-        _session.Type(new PageCommand("made() { \"$GRAFT/package\" \"$1\" | tail -n 1; }; rm graft", ""));
+        Type("rm graft");
     }
 
     [Fact]
@@ -277,13 +289,22 @@ public sealed class PackageTests : IDisposable
         Type("kill -- -${pids[2]} -${pids[3]}; wait ${pids[2]} ${pids[3]}");
     }
 
-    // Isolate NuGet's settings and package cache in the session directory.
+    // Isolate NuGet's settings and package cache from the user's. No build server may outlive the test run, so use the
+    // compiler server only if ./test owns it.
     private void TypeSource()
     {
-        Type("packages=$(made nuget) && export HOME=\"$PWD\" && unset NUGET_PACKAGES");
-        Type("export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false");
+        Type("packages=$(made nuget) && export HOME=\"$PWD\" NUGET_PACKAGES=\"$SHARED/cache\"");
+        Type("export MSBUILDDISABLENODEREUSE=1; [[ -n $SharedCompilationId ]] || export UseSharedCompilation=false");
         Type("dotnet nuget add source \"$packages\" --name graft");
     }
 
     private void Type(string text, string shown = "") => _session.Type(new PageCommand(text, shown));
+
+    /// <summary>A directory with the paths of the packages built so far, and an initially empty NuGet cache.</summary>
+    public sealed class SharedFiles : IDisposable
+    {
+        internal string Root { get; } = Directory.CreateTempSubdirectory("graft-packages-").FullName;
+
+        public void Dispose() => Directory.Delete(Root, recursive: true);
+    }
 }

@@ -143,8 +143,10 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         (int Code, string Said) last = default;
         try
         {
-            while (last.Said is null || last.Code != code || !last.Said.Contains(says, StringComparison.Ordinal))
+            last = await RunAsync(machine, line);
+            while (last.Code != code || !last.Said.Contains(says, StringComparison.Ordinal))
             {
+                await Task.Delay(GraftCommand.PollInterval, Bound);
                 last = await RunAsync(machine, line);
             }
 

@@ -12,26 +12,24 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("graft-bench-test-").FullName;
     private ExampleProcess? _benchmark;
 
+    // All clients update the same row, so some transactions need a retry.
     [Fact]
-    public async Task Transactions_are_compared_with_those_on_a_local_file()
-    {
-        double[] figures = await MeasureAsync(
+    public Task Transactions_are_compared_with_those_on_a_local_file() =>
+        MeasureAsync(
             ["--rows", "1", "--clients", "4"],
+            static figures => figures[1] < 1,
             "perSecond",
             "firstTries",
             "conflictsPerSecond",
             "perSecond"
         );
 
-        // All clients update the same row, so some transactions need a retry.
-        Assert.True(figures[1] < 1, _benchmark!.Said);
-    }
-
     [Fact]
     public async Task Plain_writes_are_measured_concurrently_with_inserting_transactions()
     {
         double[] figures = await MeasureAsync(
             ["--insert", "--writers", "1", "--clients", "4", "--pause", "0"],
+            static _ => true,
             "perSecond",
             "firstTries",
             "alone",
@@ -52,11 +50,15 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    // Returns the named figures once all are positive. On a busy machine a short run can end without a commit, so the
-    // duration doubles until that happens or the hang limit is reached.
-    private async Task<double[]> MeasureAsync(string[] options, params string[] properties)
+    // Returns the named figures once all are positive and meet the condition. On a busy machine a short run can end
+    // without a commit or a retry, so the duration doubles until then, or until the hang limit fails the test.
+    private async Task<double[]> MeasureAsync(
+        string[] options,
+        Func<double[], bool> condition,
+        params string[] properties
+    )
     {
-        for (double seconds = 1.5; ; seconds *= 2)
+        for (double seconds = 0.5; ; seconds *= 2)
         {
             string duration = seconds.ToString(CultureInfo.InvariantCulture);
             _benchmark = ExampleProcess.Start(
@@ -70,7 +72,7 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
             }
 
             await AssertEndedAsync();
-            if (Array.TrueForAll(figures, static figure => figure > 0))
+            if (Array.TrueForAll(figures, static figure => figure > 0) && condition(figures))
             {
                 return figures;
             }

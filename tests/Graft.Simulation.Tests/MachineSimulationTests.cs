@@ -67,9 +67,13 @@ public sealed class MachineSimulationTests
         );
         string folder = Path.Combine(SourceTree.Root, "tests", "Graft.Simulation.Tests", "Tutorial");
 
-        Assert.All(Directory.GetFiles(folder), file =>
-            Assert.Contains($"```csharp\n{File.ReadAllText(file)}```\n", page, StringComparison.Ordinal)
-        );
+        foreach (string file in Directory.GetFiles(folder))
+        {
+            // The page shows the full number of seeds.
+            string code = File.ReadAllText(file)
+                .Replace("Graft.Testing.TestTier.Size(quick: 2, all: 10)", "10", StringComparison.Ordinal);
+            Assert.Contains($"```csharp\n{code}```\n", page, StringComparison.Ordinal);
+        }
     }
 
     // A misspelled name silently bans nothing.

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Graft.Simulation.Nodes;
+using Graft.Testing;
 
 namespace Graft.Simulation.Tests;
 
@@ -33,7 +34,8 @@ public sealed class NodeWorldTests
         var faults = new SortedDictionary<string, long>(StringComparer.Ordinal);
         var marks = new HashSet<string>(StringComparer.Ordinal);
         (long acknowledged, long reads) = (0, 0);
-        for (ulong seed = 1001; seed <= 1020; seed++)
+        int seeds = TestTier.Size(quick: 10, all: 20);
+        for (ulong seed = 1001; seed < 1001 + (ulong)seeds; seed++)
         {
             NodeSeedReport report = NodeWorld.Run(seed, new NodeRunSettings { Seconds = 5 });
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
@@ -45,7 +47,16 @@ public sealed class NodeWorldTests
             }
         }
 
-        Assert.True(acknowledged > 500 && reads > 300, $"{acknowledged} writes and {reads} reads were answered");
+        Assert.True(
+            acknowledged > 25 * seeds && reads > 15 * seeds,
+            $"{acknowledged} writes and {reads} reads were answered"
+        );
+        if (!TestTier.IsAll)
+        {
+            // Covering the rare events takes the full sample.
+            return;
+        }
+
         // Twenty seeds may miss a few rare faults. The swarm command counts all faults and their effects.
         NodeFault[] missing = [.. Enum.GetValues<NodeFault>().Where(fault => !faults.ContainsKey(fault.ToString()))];
         Assert.True(missing.Length <= 5, $"These never happened: {string.Join(", ", missing)}");

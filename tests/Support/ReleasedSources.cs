@@ -55,7 +55,8 @@ internal sealed class ReleasedSources
             "--configuration",
             "Release",
             "-nodeReuse:false",
-            "-p:RunAnalyzers=false"
+            "-p:RunAnalyzers=false",
+            "-p:NuGetAudit=false"
         );
         return ProgramOf(Path.GetFileName(project));
     }

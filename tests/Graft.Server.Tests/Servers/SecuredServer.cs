@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using System.Text;
 using Graft.Network;
 using Graft.Sqlite;
@@ -13,15 +14,14 @@ public sealed class SecuredServer : IAsyncLifetime
 {
     internal const string Password = "correct horse";
 
-    // Hashing takes a tenth of a second, so all accounts share one verifier.
-    private static readonly Verifier Hashed = Verifier.OfPassword(Password);
+    // Hashing is slow by design, so all accounts share one verifier, with the fewest iterations that a client accepts.
+    private static readonly Verifier Hashed = Hash(iterations: 100_000);
     private static readonly ConcurrentDictionary<string, Credential> Logins = new(StringComparer.Ordinal);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-secret-").FullName;
     private readonly List<SqliteServer> _servers = [];
 
-    internal string Secret { get; } =
-        Convert.ToHexString(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
+    internal string Secret { get; } = Convert.ToHexString(RandomNumberGenerator.GetBytes(32));
 
     internal string SecretFile => Path.Combine(_directory, "secret");
 
@@ -118,4 +118,11 @@ public sealed class SecuredServer : IAsyncLifetime
         ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}");
 
     internal static (string, string) Bearer(string token) => ("Authorization", $"Bearer {token}");
+
+    private static Verifier Hash(int iterations)
+    {
+        byte[] salt = RandomNumberGenerator.GetBytes(16);
+        LoginKeys keys = LoginKeys.Of(Password, salt, iterations);
+        return new Verifier(salt, iterations, SHA256.HashData(keys.Client), keys.Server);
+    }
 }
