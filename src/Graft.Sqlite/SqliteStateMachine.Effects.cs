@@ -8,6 +8,12 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             ? effects.CanExecute
             : EngineConfig.InForce is not { } agreed || agreed.Value == EngineConfig.Current.Fingerprint.Value;
 
+    long IExecutingStateMachine.FreeBytes => _services.Space?.RecentFreeBytes ?? long.MaxValue;
+
+    long IExecutingStateMachine.DiskBytes => _services.Space?.DiskBytes ?? long.MaxValue;
+
+    long IExecutingStateMachine.StateBytes => DatabaseBytes;
+
     /// <summary>The last committed execution; the default value under statement replication. Thread-safe.</summary>
     internal ExecutionId LastExecution => (_replica as EffectsReplica)?.LastExecution ?? default;
 
@@ -43,7 +49,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     {
         // The new base file, the log that carries it, and the next snapshot or the leader's scratch copy.
         const int Copies = 3;
-        long needed = Copies * DatabaseBytes;
+        long needed = Copies * (DatabaseBytes + (_replica?.JournalBytes ?? 0));
         return _replica is StatementReplica && _services.Space is { } space && !space.HasSpaceFor(needed)
             ? $"needs {(needed >> 20) + 1} MiB of free disk space beyond its reserve for three copies of the "
                 + $"database, but has {space.FreeBytes >> 20} MiB in total"

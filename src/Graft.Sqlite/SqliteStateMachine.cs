@@ -224,7 +224,8 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public async ValueTask CommitAsync(StateCommit commit)
     {
         ArgumentNullException.ThrowIfNull(commit);
-        if (_successor is { HasReplacement: true } successor)
+        IReplica? successor = _successor is { HasReplacement: true } ? _successor : null;
+        if (successor is not null)
         {
             await _services.Writer.RunAsync(() => ChangeMode(successor, commit));
         }
@@ -233,7 +234,13 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             await Replica.CommitAsync(commit);
         }
 
-        _isRestored = false;
+        // The file from before the switch is kept only until a snapshot contains the new state.
+        if (_isRestored)
+        {
+            _isRestored = false;
+            bool wasWrong = commit.ReplacesWrongState && successor is not null;
+            await _services.Writer.RunAsync(() => _services.Files.DeleteReplaced(setAside: wasWrong));
+        }
     }
 
     /// <inheritdoc/>
@@ -437,12 +444,5 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         successor.Install(previous is StatementReplica statements ? statements.WithStoredRows(commit) : commit);
         (_replica, _successor) = (successor, null);
         previous.Retire();
-
-        // After a switch, the old file is kept until a snapshot contains the new one. After a restore, one already
-        // does.
-        if (_isRestored)
-        {
-            _services.Files.DeleteReplaced(setAside: commit.ReplacesWrongState);
-        }
     }
 }

@@ -65,11 +65,13 @@ internal sealed class PageStore : IDisposable
     }
 
     /// <summary>Durably deletes the store in a directory, if there is one. The store must not be open.</summary>
+    /// <remarks>The files that were set aside for diagnosis remain.</remarks>
     /// <exception cref="DiskException">A disk call failed.</exception>
     internal static void Destroy(IDisk disk, string directory)
     {
         var files = new StoreDirectory(disk, directory, onDiskFull: null);
-        if (files.List() is { Count: > 0 } names)
+        string[] names = [.. files.List().Where(static name => name != StoreNames.Wrong && !StoreNames.IsFailed(name))];
+        if (names.Length > 0)
         {
             // The control file goes first, so that a crash leaves either the whole store or no store.
             files.Delete(StoreNames.Control);

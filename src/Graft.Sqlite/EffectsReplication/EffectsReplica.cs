@@ -38,6 +38,10 @@ internal sealed class EffectsReplica : IReplica
             {
                 Inline = options.Inline,
                 OnDiskFull = services.OnDiskFull,
+
+                // An idle node halts only at its next write, but its reads already fail.
+                OnFailure = failure =>
+                    services.Alarm?.Invoke($"The database's page store has failed. {failure.Message}"),
                 FlushBytes = options.WalBytesMax,
                 FoldBytes = long.CreateSaturating((Int128)options.WalBytesMax * FlushesPerFold),
                 ScrubBytesPerSecond = options.DigestBytesPerSecond,

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Graft.Consensus;
+using Graft.Pages;
 using Graft.Storage;
 
 namespace Graft.Sqlite;
@@ -285,26 +286,11 @@ internal sealed class Generations
         Interlocked.CompareExchange(ref _replaced, 0, replaced);
     }
 
-    /// <summary>Durably deletes the files of a closed page store that is not the current state.</summary>
-    /// <remarks>The files that the store has set aside for diagnosis remain.</remarks>
+    /// <summary>Durably deletes a closed page store that is not the current state.</summary>
     internal void DeleteStore()
     {
         Invariant.Check(!ReplicatesEffects);
-        List<string> names =
-        [
-            .. _disk
-                .ListFiles(StoreDirectory)
-                .Where(static name => name != WrongName && !name.EndsWith(FailedSuffix, StringComparison.Ordinal)),
-        ];
-        foreach (string name in names)
-        {
-            _disk.Delete($"{StoreDirectory}/{name}");
-        }
-
-        if (names.Count > 0)
-        {
-            _disk.FlushDirectory(StoreDirectory);
-        }
+        PageStore.Destroy(_disk, StoreDirectory);
     }
 
     private string? RenameIncoming()

@@ -45,7 +45,7 @@ internal sealed class StatementReplica : IReplica
     public long DatabaseBytes =>
         _state is { } state && new FileInfo(state.Path) is { Exists: true, Length: var bytes } ? bytes : 0;
 
-    public long JournalBytes => (long)Database.Session.Hooks.WalPages * PageBytes;
+    public long JournalBytes => (_open?.Session.Hooks.WalPages ?? 0L) * PageBytes;
 
     public ConnectionFactory Factory => State.Factory;
 

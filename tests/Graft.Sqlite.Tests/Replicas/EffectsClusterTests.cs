@@ -1,0 +1,254 @@
+using Graft.Consensus;
+using Graft.Simulation.Disks;
+using Graft.Tests;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>Tests effects replication and the switch on full nodes, single-threaded and on virtual time.</summary>
+public sealed class EffectsClusterTests
+{
+    private const string Count = "SELECT count(*) FROM t";
+    private const string Create = "CREATE TABLE t(id INTEGER PRIMARY KEY, a DEFAULT (randomblob(100)))";
+    private const string Insert = "INSERT INTO t DEFAULT VALUES";
+
+    private static readonly CancellationToken None = CancellationToken.None;
+
+    [Fact]
+    public void A_new_cluster_survives_leader_loss_and_a_restart_and_accepts_a_new_node() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("b", Create);
+            await cluster.WriteAsync("c", Insert);
+            await cluster.AssertIdenticalAsync("1");
+            await SurviveAsync(cluster, rows: 1);
+        });
+
+    [Fact]
+    public void A_switch_under_writes_loses_and_repeats_none_of_them() =>
+        Play(ReplicationMode.Statements, static async cluster =>
+        {
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("a", $"{Create}; INSERT INTO t(a) VALUES (randomblob(500000))");
+            int rows = 1;
+
+            Task switching = cluster["b"].SwitchToEffectsAsync(None).AsTask();
+            Task[] writers = [.. cluster.World.Nodes.Keys.Select(KeepWritingAsync)];
+            await switching;
+            foreach (Task writer in writers)
+            {
+                await writer;
+            }
+
+            Assert.InRange(rows, 4, int.MaxValue);
+            await cluster.AssertIdenticalAsync($"{rows}");
+            await cluster["c"].SwitchToEffectsAsync(None);
+            await SurviveAsync(cluster, rows);
+
+            async Task KeepWritingAsync(string name)
+            {
+                for (int after = 0; after < 3; after += switching.IsCompleted ? 1 : 0)
+                {
+                    await cluster.WriteAsync(name, Insert);
+                    rows++;
+                    await Task.Delay(TimeSpan.FromMilliseconds(5), cluster.World.World.Time, None);
+                }
+            }
+        });
+
+    [Fact]
+    public void A_follower_serves_transactions_loads_vacuums_and_backups() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("a", $"{Create}; INSERT INTO t(a) VALUES (randomblob(20000))");
+            SqliteDatabase follower = cluster["b"];
+            Assert.False(follower.Group.IsLeader);
+
+            // The transaction can't see the concurrent row, and must still not choose its rowid.
+            await using SqlTransaction transaction = await follower.BeginAsync(cancellation: None);
+            await cluster.WriteAsync("a", Insert);
+            Assert.Equal("2", await cluster.ReadAsync("b", Count));
+            SqlAnswer inserted = await transaction.ExecuteAsync(TestDatabase.Request(Insert), None);
+            await transaction.CommitAsync(cancellation: None);
+            Assert.Equal("changed 1 last 3", TestDatabase.Text(inserted));
+            await cluster.AssertIdenticalAsync("3");
+
+            using var backup = new MemoryStream();
+            await follower.Machine.BackupAsync(backup, vacuum: false, None);
+            long before = follower.Machine.DatabaseBytes;
+            await cluster.WriteAsync("b", "DELETE FROM t");
+            await cluster.WriteAsync("b", "VACUUM");
+            await cluster.AssertIdenticalAsync("0");
+            Assert.InRange(follower.Machine.DatabaseBytes, 1, before - 16_000);
+
+            backup.Position = 0;
+            SqlWritten loaded = await follower.LoadAsync(backup, TimeSpan.FromHours(1), null, None);
+            Assert.Null(loaded.Answer.Refusal);
+            await follower.InTransactionAsync(
+                static each => each.ExecuteAsync(TestDatabase.Request(Insert), None),
+                attemptsMax: 1,
+                cancellation: None
+            );
+            await cluster.AssertIdenticalAsync("4");
+        });
+
+    [Fact]
+    public void The_option_never_switches_an_existing_database() =>
+        Play(ReplicationMode.Statements, static async cluster =>
+        {
+            await cluster.World.StartAsync("a");
+            await cluster.WriteAsync("a", Create);
+            cluster.Change = static (_, options) => options with { Replication = ReplicationMode.Effects };
+            await cluster.World.StopAsync("a");
+            await cluster.World.StartAsync("a");
+            await cluster.World.StartAsync("b", "a");
+
+            await cluster["b"].AgreeAsync(cancellation: None);
+            await Assert.ThrowsAsync<RejectedException>(async () =>
+                await cluster["b"].Group.WriteAsync(cluster["b"].Machine.SwitchCommand(onlyIfNew: true))
+            );
+
+            await cluster.WriteAsync("b", Insert);
+            Assert.Equal(ReplicationMode.Statements, cluster["a"].Machine.Replication);
+        });
+
+    [Fact]
+    public void A_disk_without_space_for_a_snapshot_accepts_only_writes_that_free_space() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            // Enough under statement replication, which reserves 48 MiB.
+            cluster.Change = static (_, options) => options with { FreeBytes = static () => 100 << 20 };
+            await cluster.World.StartAsync("a");
+            await cluster["a"].AgreeAsync(cancellation: None);
+
+            RejectedException full = await Assert.ThrowsAsync<RejectedException>(async () =>
+                await cluster["a"].ExecuteAsync(TestDatabase.Request(Create), default, None)
+            );
+
+            Assert.Equal(RejectReason.DiskFull, full.Reason);
+            await cluster.WriteAsync("a", "DROP TABLE IF EXISTS t");
+        });
+
+    [Theory]
+    [InlineData("down", "is unreachable")]
+    [InlineData("full", "of free disk space")]
+    [InlineData("old", "finish the upgrade first")]
+    [InlineData("diverged", "differ after entry")]
+    public void The_switch_is_refused_unless_every_member_is_ready(string obstacle, string message) =>
+        Play(ReplicationMode.Statements, async cluster =>
+        {
+            cluster.Change = (name, options) =>
+                obstacle == "old" ? options with { Rules = SqlRules.Third }
+                : (obstacle, name) is ("full", "c") ? options with { FreeBytes = static () => (48 << 20) + 4096 }
+                : options;
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("a", Create);
+            Assert.Equal("0", await cluster.ReadAsync("c", Count));
+            if (obstacle == "down")
+            {
+                await cluster.World.StopAsync("c");
+            }
+            else if (obstacle == "diverged")
+            {
+                var batch = new CommandBatch();
+                batch.Add(SqlWire.Encode(TestDatabase.Request(Insert)), new AppliedAt(default, TestDatabase.Start, 1));
+                await cluster["c"].Machine.ApplyAsync(batch);
+            }
+
+            InvalidOperationException refusal = await Assert.ThrowsAsync<InvalidOperationException>(async () =>
+                await cluster["b"].SwitchToEffectsAsync(None)
+            );
+
+            Assert.Contains(message, refusal.Message, StringComparison.Ordinal);
+            await cluster.WriteAsync("b", Insert);
+            Assert.Equal(ReplicationMode.Statements, cluster["a"].Machine.Replication);
+        });
+
+    private static async Task SurviveAsync(Cluster cluster, int rows)
+    {
+        MemoryCluster world = cluster.World;
+        string leader = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
+        string[] others = [.. world.Nodes.Keys.Where(name => name != leader)];
+        world.Silence(leader);
+        await world.StopAsync(leader);
+        for (int i = 0; i < 10; i++)
+        {
+            await cluster.WriteAsync(others[i % 2], Insert);
+        }
+
+        await world.StartAsync(leader, others);
+        await cluster.AssertIdenticalAsync($"{rows + 10}");
+
+        foreach (GraftNode node in world.Nodes.Values)
+        {
+            await node.Group().TakeSnapshotAsync();
+        }
+
+        await world.StartAsync("d", others);
+        await cluster.WriteAsync("d", Insert);
+        await cluster.AssertIdenticalAsync($"{rows + 11}");
+        Assert.NotEqual(EntryId.Zero, (await cluster["d"].Group.StatusAsync()).LastSnapshot);
+    }
+
+    private static void Play(ReplicationMode mode, Func<Cluster, Task> story) =>
+        MemoryCluster.Play(world => story(new Cluster(world, mode)));
+
+    private sealed class Cluster
+    {
+        private readonly Dictionary<string, SimulatedDisk> _disks = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, SqliteStateMachine> _machines = new(StringComparer.Ordinal);
+
+        internal Cluster(MemoryCluster world, ReplicationMode mode)
+        {
+            World = world;
+            world.TrailingEntries = 5;
+            world.Around = (name, _) =>
+            {
+                // A restarted node has lost power, and replays the log from its durable state.
+                _disks.TryAdd(name, new SimulatedDisk(new SeededRandom(1)));
+                _disks[name].Crash(CrashMode.LoseAll);
+                var options = new SqliteOptions
+                {
+                    Directory = "/",
+                    Disk = _disks[name],
+                    Inline = true,
+                    Time = world.World.Time,
+                    Replication = mode,
+                };
+                return _machines[name] = new SqliteStateMachine(Change(name, options));
+            };
+        }
+
+        internal MemoryCluster World { get; }
+
+        internal Func<string, SqliteOptions, SqliteOptions> Change { get; set; } = static (_, options) => options;
+
+        internal SqliteDatabase this[string name] => new(World.Nodes[name].Group(), _machines[name]);
+
+        internal async Task WriteAsync(string name, string sql)
+        {
+            SqlWritten written = await this[name].ExecuteOnceAsync(TestDatabase.Request(sql), default, None);
+            Assert.Null(written.Answer.FirstFailure);
+        }
+
+        internal async Task<string> ReadAsync(string name, string sql) =>
+            TestDatabase.Text(
+                (await this[name].QueryAsync(new SqlQuery([new SqlStatement(sql)]), cancellation: None)).Answer
+            );
+
+        internal async Task AssertIdenticalAsync(string count)
+        {
+            HashSet<UInt128> digests = [];
+            foreach (string name in World.Nodes.Keys)
+            {
+                Assert.Equal(count, await ReadAsync(name, Count));
+                Assert.Equal(ReplicationMode.Effects, _machines[name].Replication);
+                using IStateDigest? digest = await _machines[name].BeginDigestAsync();
+                digests.Add(await digest!.ComputeAsync(None));
+            }
+
+            Assert.Single(digests);
+        }
+    }
+}
