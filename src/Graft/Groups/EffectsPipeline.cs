@@ -141,7 +141,7 @@ internal sealed class EffectsPipeline
     {
         _hasWorkForNextTurn = false;
         _executor.BeginTurn(now);
-        PendingWrite[] returned = IsActive && (!MayLead || _term != _core.Term) ? Deactivate(now) : [];
+        PendingWrite[] returned = IsActive && (!MayLead || _term != _core.Term) ? Deactivate() : [];
         if (!IsActive && MayLead && _apply.ReplicatesEffects)
         {
             (_phase, _term) = (Phase.Draining, _core.Term);
@@ -224,7 +224,7 @@ internal sealed class EffectsPipeline
         _executor.Runner?.Run();
         _hasWorkForNextTurn |= !mayAppend && _queue.DispatchedCount > 0;
         ScheduleCollection(now);
-        PendingWrite[] returned = HasSwitchFailed ? Deactivate(now) : [];
+        PendingWrite[] returned = HasSwitchFailed ? Deactivate() : [];
         Publish();
         return returned;
     }
@@ -240,15 +240,15 @@ internal sealed class EffectsPipeline
 
     /// <summary>Closes the executor and empties the queue.</summary>
     /// <returns>The writes that were in the queue, in order. None of them has had any effect.</returns>
-    internal PendingWrite[] Deactivate(Instant now)
+    internal PendingWrite[] Deactivate()
     {
-        _executor.Close(now);
+        _executor.Close();
         _executor.Recover();
         _queue.Rewind(_appender.TakeBatch());
         _appender.Settle(new LogIndex(ulong.MaxValue));
         PendingWrite[] writes = _queue.TakeAll();
-        _phase = Phase.Inactive;
-        ScheduleCollection(now);
+        (_phase, _collectAt) = (Phase.Inactive, Instant.Never);
+        _window.SetExecutionEndingSoon(false);
         Publish();
         return writes;
     }
@@ -294,7 +294,7 @@ internal sealed class EffectsPipeline
 
         if (!Planted.OverlayKept || _executor.Runner is not { IsEnded: false } || _executor.IsUnusable)
         {
-            _executor.Close(now);
+            _executor.Close();
         }
 
         _queue.Rewind(_appender.TakeBatch());

@@ -72,13 +72,13 @@ internal sealed class LeaderExecutor(
     }
 
     /// <summary>Stops the executor and drops its view of the state.</summary>
-    internal void Close(Instant now)
+    internal void Close()
     {
         if (_isWanted)
         {
             counters.CountReset();
             Runner?.Stop();
-            (Runner, _isWanted, NextDeadline) = (null, false, now + StopLimit);
+            (Runner, _isWanted, NextDeadline) = (null, false, services.Clock.Now + StopLimit);
         }
     }
 
@@ -96,7 +96,7 @@ internal sealed class LeaderExecutor(
     internal Task StopAsync()
     {
         Task stopped = Task.CompletedTask;
-        Close(services.Clock.Now);
+        Close();
         services.Scheduler.Start(() => stopped = WaitForDisposalAsync());
         return stopped;
     }

@@ -492,7 +492,7 @@ internal sealed class WriteProposer
     {
         if (Pipeline is { } pipeline)
         {
-            _held.AddRange([.. Appended.TakeVoided(), .. pipeline.Deactivate(_services.Clock.Now)]);
+            _held.AddRange([.. Appended.TakeVoided(), .. pipeline.Deactivate()]);
         }
 
         Appended.EndAll(appended);

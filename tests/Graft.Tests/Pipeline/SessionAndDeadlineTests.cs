@@ -1,5 +1,3 @@
-using Graft.Network;
-
 namespace Graft.Tests.Pipeline;
 
 /// <summary>Tests sequence numbers, fences and deadlines in the leader's queue.</summary>
@@ -45,7 +43,7 @@ public sealed class SessionAndDeadlineTests
         {
             WriteOptions first = await cluster.OpenSessionAsync();
 
-            Task fence = cluster.Group().ResolveAsync(new WriteId(default, first.Session, first.Sequence)).AsTask();
+            Task fence = cluster.FenceAsync(first);
             Task write = cluster.WriteAsync("late", first);
 
             await ToyCluster.AssertRejectedAsync(RejectReason.Fenced, fence);
@@ -72,10 +70,7 @@ public sealed class SessionAndDeadlineTests
             WriteOptions first = await cluster.OpenSessionAsync(lifetimeSeconds: 1);
             Task<string> slow = cluster.WriteAsync("slow 3000", first);
             await cluster.DelayAsync(700);
-            Task alive = cluster
-                .Actor()
-                .WriteAsync(WriteForm.KeepAlive, default, first, CancellationToken.None)
-                .AsTask();
+            Task alive = cluster.KeepAliveAsync(first);
             await cluster.DelayAsync(700);
 
             string second = await cluster.WriteAsync("second", first with { Sequence = 2 });

@@ -72,6 +72,13 @@ internal sealed class ToyCluster
     internal async Task CloseSessionAsync(WriteOptions session) =>
         await Actor().WriteAsync(WriteForm.CloseSession, default, session, CancellationToken.None);
 
+    // These await the write, because ValueTask.AsTask would complete on the thread pool.
+    internal async Task KeepAliveAsync(WriteOptions session) =>
+        await Actor().WriteAsync(WriteForm.KeepAlive, default, session, CancellationToken.None);
+
+    internal async Task FenceAsync(WriteOptions write) =>
+        await Group().ResolveAsync(new WriteId(default, write.Session, write.Sequence));
+
     internal async Task TransferAsync(string from, string to) =>
         await Group(from).TransferLeadershipAsync(Nodes.Nodes[to].Id, TimeSpan.FromSeconds(1));
 
