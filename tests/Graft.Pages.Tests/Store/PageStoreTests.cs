@@ -70,6 +70,19 @@ public sealed class PageStoreTests
     }
 
     [Fact]
+    public void A_commit_with_an_intact_record_but_a_torn_page_is_cut_off()
+    {
+        using PageStore store = OpenWithPages(1);
+        CommitMany(store, 1);
+
+        _disk.CrashKeeping(static (item, sector) => item.Sectors == 1 || sector < item.Sectors - 1);
+
+        using var recovered = PageStore.Open(_disk, "pages", Small);
+        using PagePin pin = recovered.Pin(PinKind.Cancelable);
+        Assert.Equal((1, 0), (pin.Version.Number, FirstByte(pin, 1)));
+    }
+
+    [Fact]
     public void A_rollback_frees_the_spilled_pages()
     {
         using PageStore store = OpenWithPages(100);

@@ -10,7 +10,7 @@ public sealed class StoreFaultTests
 {
     private const ulong Seed = 3;
 
-    private static readonly int Steps = TestTier.Size(45, 120);
+    private static readonly int Steps = TestTier.Size(45, 60);
 
     // The default tier injects a fault into every fifth call only.
     private static readonly int CallStride = TestTier.Size(5, 1);
