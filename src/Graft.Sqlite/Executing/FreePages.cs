@@ -4,14 +4,14 @@ using Graft.Pages;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Recognizes changes that affect only the leaves of the freelist, whose contents SQLite never reads
+/// Operations on a database's freelist. SQLite never reads the contents of its leaves
 /// (https://sqlite.org/fileformat2.html#the_freelist).
 /// </summary>
 internal static class FreePages
 {
     private const int PageSize = FixedSettings.PageSize;
 
-    // The offset in the database header.
+    // The offset in the database header. The count of free pages follows.
     private const int FirstTrunkAt = 32;
 
     // A trunk page holds the next trunk's number, the count of its leaves, and their numbers.
@@ -46,6 +46,9 @@ internal static class FreePages
 
         return changed.Count == 0;
     }
+
+    /// <summary>Empties the freelist. The pages that were free stay unused until the file is replaced.</summary>
+    internal static void Abandon(IPageFile file) => file.Modify(1).Slice(FirstTrunkAt, 2 * sizeof(uint)).Clear();
 
     private static void RemoveLeaves(IPageSource file, HashSet<uint> pages, Span<byte> buffer)
     {

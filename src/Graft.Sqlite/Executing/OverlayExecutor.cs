@@ -32,6 +32,68 @@ internal sealed class OverlayExecutor : SqlExecutor
     protected override Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, in AppliedAt at)
     {
         SqlCommandKind kind = SqlCommandCodec.PeekOwnKind(command);
+        try
+        {
+            return Run(id, command, kind, at);
+        }
+        catch (SqliteException damage)
+            when (IsUpload(kind) && CorruptionCheck.IsCorruption(damage) && !FindFileFailure().SawFailure)
+        {
+            // Loading a database is the remedy for damage, and must not depend on the free pages that receive it.
+            Host.ReportDamage(damage.Message);
+            Discard();
+            FreePages.Abandon(_pages.Overlay);
+            return Run(id, command, kind, at);
+        }
+    }
+
+    protected override Execution Fail(ExecutionId id, ReadOnlyMemory<byte> command, SqlFailure failure)
+    {
+        // An account with limited access only receives results that are tagged with its name.
+        byte[] result = SqlAnswerCodec.EncodeFailure(failure);
+        return _deltas.WriteNothing(
+            id,
+            SqlWire.UserOf(command) is { } user ? SqlAnswerCodec.WithOwner(user, result) : result
+        );
+    }
+
+    protected override FileFailure FindFileFailure()
+    {
+        FileFailure scratch = base.FindFileFailure();
+        return new FileFailure(
+            scratch.SawFailure || _writerPages?.Factory.SawFailure == true,
+            scratch.IsOutOfSpace || _writerPages?.IsOutOfSpace == true,
+            _writerPages?.Failure ?? _checkedPages?.Failure
+        );
+    }
+
+    // The connection's cache and settings may include the discarded changes, so the next execution opens a new one.
+    protected override void Discard()
+    {
+        CloseConnection();
+        _pages.Discard();
+    }
+
+    protected override void Close()
+    {
+        CloseConnection();
+        _pages.Dispose();
+        _factory.Dispose();
+    }
+
+    private static bool IsUpload(SqlCommandKind kind) => kind is SqlCommandKind.LoadBegin or SqlCommandKind.LoadPiece;
+
+    private static bool ChangesSettings(SqlCommandKind kind) =>
+        kind
+            is SqlCommandKind.Accounts
+                or SqlCommandKind.TimeZone
+                or SqlCommandKind.DropTableCascade
+                or SqlCommandKind.Agree
+                or SqlCommandKind.Offer
+                or SqlCommandKind.Renew;
+
+    private Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, SqlCommandKind kind, in AppliedAt at)
+    {
         ExecutorConnection connection = _connection ??= Open();
         (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
         long schemaNumber = session.SchemaNumber;
@@ -71,49 +133,6 @@ internal sealed class OverlayExecutor : SqlExecutor
             EndsExecutor = batch.Successor is not null,
         };
     }
-
-    protected override Execution Fail(ExecutionId id, ReadOnlyMemory<byte> command, SqlFailure failure)
-    {
-        // An account with limited access only receives results that are tagged with its name.
-        byte[] result = SqlAnswerCodec.EncodeFailure(failure);
-        return _deltas.WriteNothing(
-            id,
-            SqlWire.UserOf(command) is { } user ? SqlAnswerCodec.WithOwner(user, result) : result
-        );
-    }
-
-    protected override FileFailure FindFileFailure()
-    {
-        FileFailure scratch = base.FindFileFailure();
-        return new FileFailure(
-            scratch.SawFailure || _writerPages?.Factory.SawFailure == true,
-            scratch.IsOutOfSpace || _writerPages?.IsOutOfSpace == true,
-            _writerPages?.Failure ?? _checkedPages?.Failure
-        );
-    }
-
-    // The connection's cache and settings may include the discarded changes, so the next execution opens a new one.
-    protected override void Discard()
-    {
-        CloseConnection();
-        _pages.Discard();
-    }
-
-    protected override void Close()
-    {
-        CloseConnection();
-        _pages.Dispose();
-        _factory.Dispose();
-    }
-
-    private static bool ChangesSettings(SqlCommandKind kind) =>
-        kind
-            is SqlCommandKind.Accounts
-                or SqlCommandKind.TimeZone
-                or SqlCommandKind.DropTableCascade
-                or SqlCommandKind.Agree
-                or SqlCommandKind.Offer
-                or SqlCommandKind.Renew;
 
     private ExecutorConnection Open()
     {
