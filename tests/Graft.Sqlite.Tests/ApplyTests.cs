@@ -192,6 +192,7 @@ public sealed class ApplyTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_commit_writes_one_data_page_and_one_metadata_page()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -300,6 +301,7 @@ public sealed class ApplyTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_vacuum_that_is_replayed_after_a_crash_yields_the_same_state()
     {
         const string Gaps = "CREATE TABLE t(a); INSERT INTO t VALUES (1), (2), (3); DELETE FROM t WHERE a=1";

@@ -75,6 +75,7 @@ public sealed class CallbackGuardTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task An_exception_in_the_vfs_halts_the_node_and_commits_nothing()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

@@ -1,6 +1,7 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Dirty pages stay in memory until the commit, as long as they fit the memory budget.</summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ChangedPagesTests
 {
     // 24 MiB of pages, more than SQLite's cache holds.

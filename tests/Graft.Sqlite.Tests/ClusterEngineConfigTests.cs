@@ -83,6 +83,7 @@ public sealed class ClusterEngineConfigTests
     /// corruption.
     /// </summary>
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_schema_from_a_newer_sqlite_is_reported_as_a_version_mismatch()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

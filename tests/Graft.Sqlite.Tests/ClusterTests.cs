@@ -32,6 +32,7 @@ public sealed class ClusterTests
                     await TextAsync(c, "SELECT * FROM t"),
                 ];
                 Assert.Single(all.Distinct(StringComparer.Ordinal));
+                Assert.All([a, b, c], static node => Assert.Equal(TestReplication.Mode, node.Machine.Replication));
             }
         );
 
@@ -213,6 +214,7 @@ public sealed class ClusterTests
         );
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void ADatabaseThatDiffersFromTwoOthersIsReplacedAndKeptAside() =>
         Play(
             static async (world, at, root) =>
@@ -412,6 +414,7 @@ public sealed class ClusterTests
     )
     {
         string root = TestDatabase.NewRoot();
+        ReplicationMode replication = TestReplication.Mode;
         var machines = new Dictionary<string, SqliteStateMachine>(StringComparer.Ordinal);
         try
         {
@@ -426,6 +429,7 @@ public sealed class ClusterTests
                             Inline = true,
                             Time = world.Clock(world.World.Time),
                             Rules = rules ?? SqlRules.Newest,
+                            Replication = replication,
                             TimeZone = zoneOf?.Invoke(name),
                         }
                     );

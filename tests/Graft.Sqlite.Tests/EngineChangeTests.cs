@@ -69,6 +69,7 @@ public sealed class EngineChangeTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_node_without_the_new_engine_halts_before_the_change_and_can_reopen()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

@@ -44,6 +44,7 @@ public sealed class FaultTests
     [InlineData(ResultCode.Full)]
     [InlineData(ResultCode.CannotOpen)]
     [InlineData(ResultCode.NoMemory)]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_failed_disk_call_yields_no_result_and_loses_no_commit(int code)
     {
         (List<string> sound, List<UInt128> digests, int calls) = await SoundAsync();
@@ -57,6 +58,7 @@ public sealed class FaultTests
     /// SQLite ignores some read errors, for example while it loads statistics or the settings of a full-text index.
     /// </summary>
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task An_entry_stops_at_a_failed_disk_call_and_takes_effect_once_after_a_restart()
     {
         const int LargeTablePages = 100;
@@ -93,6 +95,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_write_to_a_full_disk_waits_for_space_without_failing()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -130,6 +133,7 @@ public sealed class FaultTests
     [InlineData("another SQLite")]
     [InlineData("a loaded database")]
     [InlineData("a snapshot")]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Replacing_the_state_on_a_full_disk_waits_for_space(string what)
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
@@ -184,6 +188,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_failed_fsync_is_not_retried_and_the_state_is_discarded()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -210,6 +215,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_read_failure_in_a_full_text_index_is_not_returned_as_a_sql_error()
     {
         int failed = 0;

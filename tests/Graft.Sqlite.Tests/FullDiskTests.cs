@@ -61,7 +61,9 @@ public sealed class FullDiskTests
         await database.ExecuteAsync("VACUUM");
 
         Assert.InRange(
-            new FileInfo(Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"))).Length,
+            database.ReplicatesEffects
+                ? (await database.FileAsync()).Length
+                : new FileInfo(Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"))).Length,
             0,
             Mebi
         );

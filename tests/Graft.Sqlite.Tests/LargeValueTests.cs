@@ -335,7 +335,7 @@ public sealed class LargeValueTests
     // Counts the stored chunks by opening an image directly, since SQL clients cannot read these tables.
     private static async Task<string?> PartsAsync(TestDatabase database)
     {
-        byte[] image = await database.ImageAsync();
+        byte[] image = await database.FileAsync();
         string path = Path.Combine(database.Directory, "look.db");
         await File.WriteAllBytesAsync(path, image, TestContext.Current.CancellationToken);
         using SqliteConnection connection = SqliteConnection.Open(

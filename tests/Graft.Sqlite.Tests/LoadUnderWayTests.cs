@@ -25,6 +25,7 @@ public sealed class LoadUnderWayTests
     [Theory]
     [InlineData("PRAGMA page_size=1024")]
     [InlineData("PRAGMA page_size=4096")]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_load_waits_for_space_at_any_point_where_the_disk_fills_up(string pages)
     {
         byte[] bytes = LoadedDatabaseTests.Make($"{pages}; {Many}");
@@ -48,6 +49,7 @@ public sealed class LoadUnderWayTests
 
     /// <summary>The integrity check of a superseded load is not awaited. It would take minutes here.</summary>
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task The_check_of_a_superseded_load_does_not_block_the_next_load()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>

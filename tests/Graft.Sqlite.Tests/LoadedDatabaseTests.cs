@@ -37,7 +37,7 @@ public sealed class LoadedDatabaseTests
         Assert.Equal("4096", await database.RowsAsync("PRAGMA page_size"));
         Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
         Assert.Null((await database.ExecuteAsync("INSERT INTO notes VALUES ('salt')")).FirstFailure);
-        Assert.Single(Directory.GetFiles(database.Directory, "*.db"));
+        Assert.Empty(database.LeftoverFiles);
     }
 
     /// <summary>ANALYZE creates sqlite_stat4 in SQLite builds that enable it.</summary>
@@ -131,7 +131,7 @@ public sealed class LoadedDatabaseTests
 
         Assert.Null(converted);
         Assert.StartsWith("the database is corrupt", refusal, StringComparison.Ordinal);
-        Assert.Single(Directory.GetFiles(database.Directory, "*.db"));
+        Assert.Empty(database.LeftoverFiles);
     }
 
     /// <summary>

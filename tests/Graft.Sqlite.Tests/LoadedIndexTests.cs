@@ -174,7 +174,7 @@ public sealed class LoadedIndexTests
         await converted.DisposeAsync();
         Assert.Null((await SnapshotTests.LoadAsync(database, sent.ToArray())).Refusal);
         Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
-        Assert.Single(Directory.GetFiles(database.Directory, "*.db"));
+        Assert.Empty(database.LeftoverFiles);
     }
 
     [Theory]

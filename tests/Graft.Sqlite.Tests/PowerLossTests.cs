@@ -87,7 +87,9 @@ public sealed class PowerLossTests
         var losses = new List<Remains>();
         ulong applied = 1;
         disk.WhileStalled = () => losses.Add(new Remains(disk.Fork(), database.Machine.Durable.Value, applied));
-        disk.SetRate(DiskCall.Write, DiskFault.Stall, 60);
+
+        // The page store writes a whole commit with one call, whereas SQLite writes each page with two.
+        disk.SetRate(DiskCall.Write, DiskFault.Stall, database.ReplicatesEffects ? 1000 : 60);
         disk.SetRate(DiskCall.Flush, DiskFault.Stall, 500);
         for (int batch = 0; batch < BatchesMax; batch++)
         {

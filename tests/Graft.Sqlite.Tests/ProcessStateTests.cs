@@ -8,6 +8,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>
 /// Results and step counts depend only on the database and the entry, not on what a process has done before.
 /// </summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ProcessStateTests
 {
     private const string Documents =

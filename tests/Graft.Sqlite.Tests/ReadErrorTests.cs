@@ -5,6 +5,7 @@ using Graft.Simulation.Disks;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>SQLite's integrity check reports a failed read like corruption. Graft has to tell them apart.</summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ReadErrorTests
 {
     // Table pages, overflow pages and free pages: SQLite words a read error differently for each.

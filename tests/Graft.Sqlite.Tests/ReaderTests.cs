@@ -200,6 +200,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_reader_that_blocks_a_wal_reset_is_aborted()
     {
         await using TestDatabase database = await OpenWithSmallWalAsync(
@@ -222,6 +223,7 @@ public sealed class ReaderTests
     /// short.
     /// </summary>
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Short_queries_wait_for_a_wal_reset_and_are_not_aborted()
     {
         var time = new VirtualTime();
@@ -264,6 +266,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_digest_that_blocks_a_wal_reset_aborts_no_query_and_eventually_fails()
     {
         await using TestDatabase database = await OpenWithSmallWalAsync(
@@ -291,6 +294,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task ASnapshotOfAReplacedDatabaseDoesntLetTheNewWalGrowAsync()
     {
         var time = new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond };

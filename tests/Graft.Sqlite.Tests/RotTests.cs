@@ -8,6 +8,7 @@ namespace Graft.Sqlite.Tests;
 /// Tests a corrupt database file. The operation that hits the corruption fails, and the node discards the file and
 /// recovers from a snapshot and the log.
 /// </summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class RotTests
 {
     private const int PageBytes = 4096;

@@ -8,6 +8,7 @@ namespace Graft.Sqlite.Tests;
 /// Tests coexisting rule sets: each entry is applied under the set that the log specifies for it
 /// (docs/internals/sqlite.md, section 13).
 /// </summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class RuleSetTests
 {
     // The R-tree's name contains "fts". Rule set 1 mistakes it for a full-text index, whose content would be in

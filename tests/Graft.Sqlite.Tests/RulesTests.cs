@@ -13,6 +13,7 @@ namespace Graft.Sqlite.Tests;
 /// <c>GRAFT_REWRITE=1 ./test --filter-class '*RulesTests'</c> rewrites the file of an unreleased set, or of a released
 /// set only if the SQLite version changed. Rejection messages are not recorded, because their wording may change.
 /// </remarks>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class RulesTests
 {
     private const string Schema =

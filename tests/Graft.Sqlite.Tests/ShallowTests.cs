@@ -5,6 +5,7 @@ namespace Graft.Sqlite.Tests;
 /// The threaded state machine runs cached statements on the caller's thread and the rest on the writer's. The inline
 /// one runs everything on the caller's thread.
 /// </remarks>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ShallowTests
 {
     private const string Insert = "INSERT INTO t VALUES(?)";

@@ -83,10 +83,7 @@ public sealed class SnapshotTests
         using var bytes = new MemoryStream();
         await before.WriteAsync(bytes, TestContext.Current.CancellationToken);
         Assert.NotEqual(0, bytes.Length);
-        Assert.Equal(
-            ["state-0000000000000002.db"],
-            Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName)
-        );
+        Assert.Empty(database.LeftoverFiles);
     }
 
     [Fact]
@@ -96,7 +93,8 @@ public sealed class SnapshotTests
         await database.ExecuteAsync("CREATE TABLE t(a)");
         byte[] image = await database.ImageAsync();
         RandomNumberGenerator.Fill(image.AsSpan(image.Length / 2, 2000));
-        await Assert.ThrowsAsync<SqliteException>(() => database.RestoreAsync(image, 1));
+        Type expected = database.ReplicatesEffects ? typeof(InvalidDataException) : typeof(SqliteException);
+        await Assert.ThrowsAsync(expected, () => database.RestoreAsync(image, 1));
         await database.ReopenAsync();
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM t"));
     }
@@ -143,7 +141,7 @@ public sealed class SnapshotTests
             (await LoadAsync(database, "CREATE TABLE x(a);"u8.ToArray())).Refusal!.Message,
             StringComparison.Ordinal
         );
-        byte[] image = await database.ImageAsync();
+        byte[] image = await database.FileAsync();
         Assert.Contains("_graft_", (await LoadAsync(database, image)).Refusal!.Message, StringComparison.Ordinal);
         using var backup = new MemoryStream();
         await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
@@ -234,6 +232,7 @@ public sealed class SnapshotTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task An_uploaded_database_is_prepared_in_the_background(bool isDamaged)
     {
         await using TestDatabase source = await TestDatabase.OpenAsync();

@@ -86,10 +86,7 @@ public sealed class SqlDumpTests
 
         Assert.Contains("INSERT INTO \"t\"(rowid,\"a\") VALUES(1,5);\n", text, StringComparison.Ordinal);
         Assert.Contains("\n-- left out: f is a contentless full-text index", text, StringComparison.Ordinal);
-        Assert.Equal(
-            ["state-0000000000000001.db"],
-            Directory.GetFiles(database.Directory, "*.db").Select(Path.GetFileName)
-        );
+        Assert.Empty(database.LeftoverFiles);
     }
 
     [Fact]

@@ -155,6 +155,7 @@ public sealed class StreamTests
 
     /// <summary>Streams can start on any thread, including while the node is activating a loaded database.</summary>
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task AStreamThatBeginsWhileADatabaseIsReplacedWaitsForTheNewOneAsync()
     {
         var query = new SqlQuery([TestDatabase.Statement(LoadedDatabaseTests.Rows)]);

@@ -3,6 +3,10 @@ using Graft.Consensus;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>A database under test: a state machine with a simulated log and a temporary directory.</summary>
+/// <remarks>
+/// A new database uses the mode of <see cref="TestReplication"/>, unless its rule set predates effects replication.
+/// Under effects replication, applying a command means executing it and then applying its effects.
+/// </remarks>
 internal sealed class TestDatabase : IAsyncDisposable
 {
     internal static readonly DateTimeOffset Start = new(2026, 1, 2, 3, 4, 5, 678, TimeSpan.Zero);
@@ -13,10 +17,18 @@ internal sealed class TestDatabase : IAsyncDisposable
     private readonly bool _agrees;
     private SqliteOptions _options;
 
-    private TestDatabase(string root, SqliteOptions options, bool agrees) =>
+    private TestDatabase(string root, SqliteOptions options, bool agrees)
+    {
         (_root, _options, _agrees, Machine) = (root, options, agrees, new SqliteStateMachine(options));
+        Leader = NewLeader();
+    }
 
     internal SqliteStateMachine Machine { get; private set; }
+
+    /// <summary>Executes the commands under effects replication.</summary>
+    internal TestLeader Leader { get; private set; }
+
+    internal bool ReplicatesEffects => Machine.Replication == ReplicationMode.Effects;
 
     internal IReadOnlyList<StateRow> OpenedWith { get; private set; } = [];
 
@@ -27,6 +39,20 @@ internal sealed class TestDatabase : IAsyncDisposable
     internal string InForce => Machine.InForce!.Value;
 
     internal string Directory => Path.Combine(_root, "g1");
+
+    /// <summary>
+    /// The database files that should have been deleted. Under effects replication, the marker and the file from before
+    /// the switch remain.
+    /// </summary>
+    internal IEnumerable<string> LeftoverFiles
+    {
+        get
+        {
+            string[] states = System.IO.Directory.GetFiles(Directory, "state-*.db");
+            IEnumerable<string> kept = states.Order(StringComparer.Ordinal).TakeLast(ReplicatesEffects ? 2 : 1);
+            return System.IO.Directory.GetFiles(Directory, "*.db").Except(kept, StringComparer.Ordinal);
+        }
+    }
 
     /// <summary>Returns a unique path for a directory that does not exist yet.</summary>
     internal static string NewRoot() =>
@@ -53,6 +79,7 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await Leader.DisposeAsync();
         await Machine.DisposeAsync();
         if (_options.Disk is null)
         {
@@ -63,9 +90,11 @@ internal sealed class TestDatabase : IAsyncDisposable
     /// <summary>Disposes the state machine without committing and opens a new one on the same files.</summary>
     internal async Task ReopenAsync(Func<SqliteOptions, SqliteOptions>? change = null)
     {
+        await Leader.DisposeAsync();
         await Machine.DisposeAsync();
         _options = change?.Invoke(_options) ?? _options;
         Machine = new SqliteStateMachine(_options);
+        Leader = NewLeader();
         await OpenMachineAsync();
     }
 
@@ -96,16 +125,20 @@ internal sealed class TestDatabase : IAsyncDisposable
         var batch = new CommandBatch();
         foreach (ReadOnlyMemory<byte> command in commands)
         {
-            Index++;
-            batch.Add(command, new AppliedAt(new LogIndex(Index), TimeOf(Index), SeedOf(Index)));
+            batch.Add(command, NextEntry());
         }
 
-        await Machine.ApplyAsync(batch);
-        return [.. Enumerable.Range(0, batch.Count).Select(batch.AnswerAt)];
+        return await ApplyAsync(batch);
     }
 
-    internal ValueTask CommitAsync(params StateRow[] rows) =>
-        Machine.CommitAsync(new StateCommit(new EntryId(new Term(1), new LogIndex(Index)), rows, ReplacesRows: false));
+    /// <summary>Advances the log, and returns the new entry's position, timestamp and seed.</summary>
+    internal AppliedAt NextEntry()
+    {
+        Index++;
+        return new AppliedAt(new LogIndex(Index), TimeOf(Index), SeedOf(Index));
+    }
+
+    internal ValueTask CommitAsync(params StateRow[] rows) => CommitAsync(Index, rows, replacesRows: false);
 
     internal async Task<SqlAnswer> QueryAsync(string sql, params SqlValue[] values) =>
         await QueryAsync(new SqlQuery([Statement(sql, values)]));
@@ -116,11 +149,22 @@ internal sealed class TestDatabase : IAsyncDisposable
     /// <summary>Returns a query's rows, one per line, with values separated by a vertical bar.</summary>
     internal async Task<string> RowsAsync(string sql, params SqlValue[] values) => Text(await QueryAsync(sql, values));
 
+    /// <summary>Returns the digest of the schema and the rows, which doesn't depend on the replication mode.</summary>
     internal async Task<UInt128> DigestAsync()
     {
-        using IStateDigest? digest = await Machine.BeginDigestAsync();
-        return await digest!.ComputeAsync(TestContext.Current.CancellationToken);
+        if (!ReplicatesEffects)
+        {
+            using IStateDigest? digest = await Machine.BeginDigestAsync();
+            return await digest!.ComputeAsync(TestContext.Current.CancellationToken);
+        }
+
+        using var copy = new PlainSqlite(await FileAsync());
+        return await copy.DigestAsync();
     }
+
+    /// <summary>Returns the committed state as a SQLite file, including Graft's tables.</summary>
+    internal async Task<byte[]> FileAsync() =>
+        (await ImageAsync())[(ReplicatesEffects ? EffectsImageHeader.Bytes : 0)..];
 
     internal async Task<byte[]> ImageAsync()
     {
@@ -135,19 +179,27 @@ internal sealed class TestDatabase : IAsyncDisposable
     {
         var batch = new CommandBatch();
         batch.Add(proposal, new AppliedAt(new LogIndex(Index), Start, 0));
-        await Machine.ApplyAsync(batch);
+        ReadOnlyMemory<byte>[] answers = await ApplyAsync(batch);
         await CommitAsync();
-        return SqlWire.DecodeAnswer(batch.AnswerAt(0));
+        return SqlWire.DecodeAnswer(answers[0]);
+    }
+
+    /// <summary>Executes and commits the switch to effects replication, without advancing the log index.</summary>
+    internal async Task<SqlAnswer> SwitchAsync(ReadOnlyMemory<byte> command)
+    {
+        ReadOnlyMemory<byte> answer = await Leader.RunAsync(command, new AppliedAt(new LogIndex(Index), Start, 0));
+        await CommitAsync();
+        return SqlWire.DecodeAnswer(answer);
     }
 
     /// <summary>Replaces the state with an image, as a node does when it installs a snapshot.</summary>
     internal async Task RestoreAsync(byte[] image, ulong index, params StateRow[] rows)
     {
+        await Leader.DisposeAsync();
+        Leader.ForgetUncommitted();
         await Machine.RestoreAsync(new MemoryStream(image));
         Index = index;
-        await Machine.CommitAsync(
-            new StateCommit(new EntryId(new Term(1), new LogIndex(index)), rows, ReplacesRows: true)
-        );
+        await CommitAsync(index, rows, replacesRows: true);
     }
 
     internal void RewindTo(ulong index) => Index = index;
@@ -181,9 +233,40 @@ internal sealed class TestDatabase : IAsyncDisposable
     private async Task OpenMachineAsync()
     {
         OpenedWith = await Machine.OpenAsync(new MachineContext(new ClusterId(7), new NodeId(1), new GroupId(1)));
-        if (!Machine.HasAgreed && _agrees)
+        if (Machine.HasAgreed || !_agrees)
         {
-            await AgreeAsync(Machine.Proposal);
+            return;
         }
+
+        await (
+            TestReplication.Mode == ReplicationMode.Effects && Machine.AllowsEffects
+                ? SwitchAsync(Machine.SwitchCommand(onlyIfNew: true))
+                : AgreeAsync(Machine.Proposal)
+        );
+    }
+
+    private TestLeader NewLeader() => new(Machine, index => CommitAsync(index, [], replacesRows: false));
+
+    private async Task<ReadOnlyMemory<byte>[]> ApplyAsync(CommandBatch batch)
+    {
+        if (!ReplicatesEffects)
+        {
+            await Machine.ApplyAsync(batch);
+            return [.. Enumerable.Range(0, batch.Count).Select(batch.AnswerAt)];
+        }
+
+        var answers = new ReadOnlyMemory<byte>[batch.Count];
+        for (int i = 0; i < answers.Length; i++)
+        {
+            answers[i] = await Leader.RunAsync(batch[i], batch.At(i));
+        }
+
+        return answers;
+    }
+
+    private async ValueTask CommitAsync(ulong index, StateRow[] rows, bool replacesRows)
+    {
+        await Machine.CommitAsync(new StateCommit(new EntryId(new Term(1), new LogIndex(index)), rows, replacesRows));
+        Leader.ForgetUncommitted();
     }
 }

@@ -17,8 +17,10 @@ internal sealed class PlainSqlite : IDisposable
     private bool _hasStatistics;
     private bool _saves;
 
-    internal PlainSqlite()
+    /// <summary>Opens a copy of a database file, or an empty database.</summary>
+    internal PlainSqlite(byte[]? file = null)
     {
+        File.WriteAllBytes(DatabasePath, file ?? []);
         _factory = new ConnectionFactory(
             new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest),
             _directory

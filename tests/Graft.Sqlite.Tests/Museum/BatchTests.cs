@@ -3,6 +3,7 @@ using Graft.Testing;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that no state leaks between requests through a batch, a cache or a connection.</summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class BatchTests
 {
     private const string State = "SELECT changes(), total_changes(), last_insert_rowid(), random()";

@@ -4,6 +4,7 @@ namespace Graft.Sqlite.Tests;
 /// Covers SQL that makes other systems' replicas diverge or changes meaning there. All Graft nodes must agree with each
 /// other, and with plain SQLite given the same time and random seed.
 /// </summary>
+[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class DivergenceTests
 {
     private const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20) ";

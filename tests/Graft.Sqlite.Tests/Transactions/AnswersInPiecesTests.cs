@@ -175,6 +175,7 @@ public sealed class AnswersInPiecesTests
         );
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void A_slow_consumer_does_not_delay_checkpoints() =>
         Play(
             static async (world, at) =>

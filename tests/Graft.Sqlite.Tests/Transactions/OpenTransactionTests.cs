@@ -205,6 +205,7 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void A_long_transaction_does_not_delay_checkpoints() =>
         Play(
             static async (world, at) =>

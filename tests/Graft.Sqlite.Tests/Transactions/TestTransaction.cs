@@ -52,7 +52,7 @@ internal sealed class TestTransaction : IDisposable
         );
         return new TestTransaction(
             database,
-            await database.ImageAsync(),
+            await database.FileAsync(),
             change?.Invoke(head) ?? head,
             rights,
             rules ?? SqlRules.Newest

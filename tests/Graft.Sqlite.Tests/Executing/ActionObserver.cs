@@ -1,0 +1,34 @@
+using Graft.Consensus;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>Runs an action at every point at which the writer reports to an observer.</summary>
+internal sealed class ActionObserver : IWriterObserver
+{
+    /// <summary>Runs at every point, including those inside SQLite's callbacks.</summary>
+    internal Action? AtAnyPoint { get; set; }
+
+    /// <summary>Also runs for each changed row.</summary>
+    internal Action? AtRow { get; set; }
+
+    public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema)
+    {
+        AtAnyPoint?.Invoke();
+        return false;
+    }
+
+    public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column) =>
+        AtAnyPoint?.Invoke();
+
+    public void RowChanged(AuthorizerAction action, ReadOnlySpan<byte> table, long rowId)
+    {
+        AtAnyPoint?.Invoke();
+        AtRow?.Invoke();
+    }
+
+    public void SchemaChanged(IReadOnlyList<SchemaObject> schema) => AtAnyPoint?.Invoke();
+
+    public void Loaded() => AtAnyPoint?.Invoke();
+
+    public void Vacuumed() => AtAnyPoint?.Invoke();
+}

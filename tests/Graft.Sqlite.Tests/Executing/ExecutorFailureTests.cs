@@ -1,0 +1,282 @@
+using System.Buffers.Binary;
+using Graft.Consensus;
+using Graft.Pages;
+using Graft.Simulation.Disks;
+using Graft.Testing;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>Tests what each kind of failure in the leader's executor costs.</summary>
+[Trait(TestReplication.Trait, TestReplication.Effects)]
+public sealed class ExecutorFailureTests
+{
+    private const int PageSize = FixedSettings.PageSize;
+
+    private const string Schema =
+        "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT, b UNIQUE); CREATE TABLE audit(a INTEGER PRIMARY KEY, b);"
+        + " CREATE VIRTUAL TABLE f USING fts5(b); CREATE TRIGGER noted AFTER INSERT ON t BEGIN"
+        + " INSERT INTO audit(b) VALUES (new.a); INSERT INTO f VALUES (new.b); END";
+
+    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 2, all: 30);
+
+    /// <summary>A second database receives only the commands that weren't hit, and must stay the same.</summary>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task An_exception_at_any_point_of_an_execution_costs_only_that_request(ulong seed)
+    {
+        var random = new SeededRandom(seed);
+        var observer = new ActionObserver();
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Observer = observer,
+            }
+        );
+        await using TestDatabase healthy = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync(Schema);
+        await healthy.ExecuteAsync(Schema);
+        int hits = 0;
+
+        for (int round = 0; round < 40; round++)
+        {
+            byte[] command = Draw(random, round, healthy.Machine.Accounts.Revision);
+            int pointsLeft = random.Next(0, 1 << random.Next(1, 7));
+            var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
+            executor.InjectFault = observer.AtAnyPoint = () =>
+                _ = pointsLeft-- == 0 ? throw new FormatException("bug") : 0;
+            SqlAnswer answer = SqlWire.DecodeAnswer((await database.ApplyCommandsAsync(command))[0]);
+            executor.InjectFault = observer.AtAnyPoint = null;
+
+            if (pointsLeft < 0)
+            {
+                hits++;
+                Assert.Equal(ResultCode.Internal, answer.Refusal?.Code);
+                Assert.Contains("bug", answer.Refusal!.Message, StringComparison.Ordinal);
+                Assert.Equal(PageChange.None, SqlEffects.Read(database.Leader.LastApplied.Effects.Span).Change);
+            }
+            else
+            {
+                healthy.RewindTo(database.Index - 1);
+                SqlAnswer expected = SqlWire.DecodeAnswer((await healthy.ApplyCommandsAsync(command))[0]);
+                await healthy.CommitAsync();
+                Assert.Equal(TestDatabase.Text(expected), TestDatabase.Text(answer));
+            }
+
+            // Some failures meet the layers of earlier, uncommitted executions.
+            if (random.Chance(300))
+            {
+                await database.CommitAsync();
+            }
+        }
+
+        await database.CommitAsync();
+        Assert.InRange(hits, 5, 35);
+        Assert.Equal(await healthy.DigestAsync(), await database.DigestAsync());
+        Assert.Equal(healthy.Machine.Accounts.Accounts.Keys, database.Machine.Accounts.Accounts.Keys);
+        Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
+        Assert.Empty(Directory.GetFiles(database.Directory, "image-*"));
+    }
+
+    [Fact]
+    public async Task An_exception_while_parts_are_read_rejects_the_write_and_keeps_the_executor()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        database.Leader.PartBytesMax = 1000;
+        await database.ExecuteAsync("CREATE TABLE t(a)");
+        var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
+        int points = 0;
+        executor.InjectFault = () => _ = ++points == 8 ? throw new FormatException("bug") : 0;
+
+        await Assert.ThrowsAsync<RejectedException>(() =>
+            database.ExecuteAsync("INSERT INTO t VALUES (randomblob(2e4))")
+        );
+
+        Assert.Equal("changed 1 last 1", TestDatabase.Text(await database.ExecuteAsync("INSERT INTO t VALUES (1)")));
+        Assert.Equal("1", await database.RowsAsync("SELECT * FROM t"));
+    }
+
+    [Fact]
+    public async Task The_error_of_a_restricted_account_is_tagged_with_its_name()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        ICommandExecutor executor = await database.Leader.GetExecutorAsync();
+        byte[] command = SqlWire.Encode(TestDatabase.Request("SELECT 1") with { User = "ada" });
+
+        Execution refused = executor.Refuse(new ExecutionId(9, 1), command, "crashed twice");
+
+        Assert.Equal(
+            "crashed twice",
+            SqlWire.DecodeAnswer(SqlWire.AnswerFor("ada", refused.Result)!.Value).Refusal?.Message
+        );
+    }
+
+    [Theory]
+    [InlineData("WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<5000) UPDATE t SET a=1 FROM n", 1)]
+    [InlineData(
+        "INSERT INTO t SELECT * FROM (WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT i FROM n)",
+        200
+    )]
+    [InlineData("INSERT INTO t VALUES (1); INSERT INTO t VALUES (2)", 1)]
+    public async Task The_stop_flag_ends_this_execution_and_all_later_ones(string sql, int rowsMax)
+    {
+        var observer = new ActionObserver();
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Observer = observer,
+            }
+        );
+        await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (0)");
+        ICommandExecutor executor = await database.Leader.GetExecutorAsync();
+        int rows = 0;
+        observer.AtRow = () =>
+        {
+            rows++;
+            executor.Stop();
+        };
+
+        await Assert.ThrowsAsync<OperationCanceledException>(() => database.ExecuteAsync(sql));
+
+        Assert.InRange(rows, 1, rowsMax);
+        await Assert.ThrowsAsync<OperationCanceledException>(() => database.ExecuteAsync("SELECT 1"));
+        await database.Leader.DisposeAsync();
+        Assert.Equal("0", TestDatabase.Text(await database.ExecuteAsync("SELECT * FROM t")));
+    }
+
+    [Theory]
+    [InlineData("VACUUM")]
+    [InlineData("UPDATE t SET b=randomblob(1e6)")]
+    public async Task Lack_of_scratch_space_rejects_the_write(string sql)
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a INTEGER PRIMARY KEY, b); WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<9)"
+                + " INSERT INTO t SELECT i, zeroblob(1e6) FROM n"
+        );
+        IReadOnlyList<string> files = disk.ListFiles("");
+        disk.QuotaBytes = disk.UsedBytes + (100 << 10);
+
+        RejectedException rejected = await Assert.ThrowsAsync<RejectedException>(() => database.ExecuteAsync(sql));
+
+        Assert.Equal(RejectReason.DiskFull, rejected.Reason);
+        Assert.Equal(files, disk.ListFiles(""));
+        disk.QuotaBytes = null;
+        Assert.Equal(
+            "9",
+            TestDatabase.Text(await database.ExecuteAsync("SELECT count(*) FROM t WHERE b=zeroblob(1e6)"))
+        );
+    }
+
+    [Fact]
+    public async Task A_change_to_an_engine_that_the_leader_lacks_is_an_error()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        var unknown = new Fingerprint(new string('a', 32), "SQLite 9.0");
+        await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new NodeId(1), unknown));
+
+        SqlAnswer answer = await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, unknown));
+
+        Assert.Equal(SqlErrors.LeaderLacksEngine("SQLite 9.0"), answer.Refusal?.Message);
+        Assert.Null((await database.ExecuteAsync("CREATE TABLE t(a)")).FirstFailure);
+    }
+
+    [Fact]
+    public async Task An_io_error_is_a_fault_and_not_a_result()
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await database.ExecuteAsync("CREATE TABLE t(a INTEGER PRIMARY KEY)");
+        disk.SetRate(DiskCall.Write, DiskFault.Fail, perMille: 1000);
+
+        await Assert.ThrowsAsync<SqliteException>(() => database.ExecuteAsync("VACUUM"));
+
+        disk.StopFaults();
+    }
+
+    [Fact]
+    public async Task Damage_under_valid_hashes_fails_the_requests_that_meet_it_until_a_database_is_loaded()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync("CREATE TABLE hurt(a); CREATE TABLE sound(a); INSERT INTO hurt VALUES (1)");
+        using var backup = new MemoryStream();
+        await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
+        int root = int.Parse(await database.RowsAsync("SELECT rootpage FROM sqlite_master WHERE name='hurt'"), null);
+        await DamageAsync(database, file => file[(root - 1) * PageSize] = 0xFF);
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            SqlAnswer failed = await database.ExecuteAsync("INSERT INTO sound VALUES (0); INSERT INTO hurt VALUES (2)");
+            Assert.Equal(ResultCode.Corrupt, failed.Refusal?.Code);
+        }
+
+        Assert.NotNull(database.Machine.StructuralDamage);
+        Assert.False(database.Machine.IsDiscarded);
+        Assert.Equal(
+            "changed 1 last 1",
+            TestDatabase.Text(await database.ExecuteAsync("INSERT INTO sound VALUES (1)"))
+        );
+        Assert.Null((await SnapshotTests.LoadAsync(database, backup.ToArray())).FirstFailure);
+        Assert.Equal("changed 1 last 2", TestDatabase.Text(await database.ExecuteAsync("INSERT INTO hurt VALUES (2)")));
+    }
+
+    [Fact]
+    public async Task A_database_with_a_damaged_freelist_can_be_replaced()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(2e4)); UPDATE t SET a=1");
+        using var backup = new MemoryStream();
+        await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
+        await DamageAsync(database, static file => BinaryPrimitives.WriteUInt32BigEndian(file.AsSpan(32), 1 << 20));
+
+        SqlAnswer loaded = await SnapshotTests.LoadAsync(database, backup.ToArray());
+
+        Assert.Null(loaded.FirstFailure);
+        Assert.Equal("'ok'\n1", await database.RowsAsync("PRAGMA integrity_check; SELECT * FROM t"));
+    }
+
+    private static byte[] Draw(SeededRandom random, int round, ulong revision) =>
+        random.Next(0, 9) switch
+        {
+            0 => SqlWire.Encode(TestDatabase.Request("VACUUM")),
+            1 => SqlWire.Encode(new AccountChange.Put(revision, $"user{round}", AccountRights.None, Password: null)),
+            2 => SqlWire.Encode(TestDatabase.Request($"CREATE TABLE u{round} AS SELECT b FROM t; ANALYZE")),
+            3 => SqlWire.Encode(TestDatabase.Request("DELETE FROM t WHERE a%3=0; UPDATE audit SET b=b+1")),
+            4 => SqlWire.Encode(
+                TestDatabase.Request(
+                    $"INSERT INTO t(b) VALUES ({round}); INSERT OR ROLLBACK INTO t(b) VALUES ({round})"
+                )
+            ),
+            _ => SqlWire.Encode(
+                TestDatabase.Request("INSERT INTO t(b) VALUES (hex(randomblob(900))), (random()) RETURNING a")
+            ),
+        };
+
+    // Applies a replacement whose pages are damaged but match their checksum, as a faulty leader would send.
+    private static async Task DamageAsync(TestDatabase database, Action<byte[]> damage)
+    {
+        const int HeaderBytes = SqlEffects.HeaderBytes + SqlEffects.ReplacementBytes;
+        byte[] file = await database.FileAsync();
+        damage(file);
+        ulong checksum = 0;
+        for (int at = 0; at < file.Length; at += PageSize)
+        {
+            checksum = unchecked(checksum + PageHash.Of((uint)(at / PageSize) + 1, file.AsSpan(at, PageSize)));
+        }
+
+        byte[] effects = [.. new byte[HeaderBytes], .. file];
+        SqlEffects.WriteReplacement(effects, ReplacementCause.Vacuum, (uint)(file.Length / PageSize), checksum);
+        byte[] done = SqlAnswerCodec.EncodeDone();
+        await database.Leader.DisposeAsync();
+        await database.Leader.ApplyAsync(
+            new TestLeader.Executed(
+                new ExecutionId(99, 1),
+                database.NextEntry(),
+                default,
+                new Execution(done, done, effects),
+                []
+            )
+        );
+        await database.CommitAsync();
+    }
+}
