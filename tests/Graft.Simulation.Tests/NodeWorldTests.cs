@@ -73,6 +73,23 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
+    public void A_seed_with_effects_replication_passes_and_applies_parts()
+    {
+        NodeSeedReport report = NodeWorld.Run(
+            1,
+            new NodeRunSettings
+            {
+                Seconds = 5,
+                HasLosses = false,
+                ReplicatesEffects = true,
+            }
+        );
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+        Assert.Contains(nameof(NodeMark.PartsApplied), report.Marks.Keys);
+    }
+
+    [Fact]
     public void Omitting_a_fault_does_not_change_the_others()
     {
         List<string> all = TraceFaults(null);

@@ -8,6 +8,7 @@ internal sealed class Arguments
     internal const string Usage = """
         usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|input --seeds N [--from S] [--rot]
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
+                       [--effects]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
                ./swarm --kill-table [--layer core|log|node|sqlite|program] [--budget-seeds K] [--budget SECONDS]
                        [--only NAME,...]
@@ -24,6 +25,7 @@ internal sealed class Arguments
           --seconds SIM      simulated seconds of faults per seed, before recovery (default: 30; core, node, sqlite
                              and program layers)
           --rot              corrupt stored data in some seeds (log layer)
+          --effects          use effects replication in every seed, instead of every fourth (node layer)
           --jobs J           number of threads, each running one seed at a time (default: the number of CPUs)
           --budget SECONDS   start no new seeds after this many seconds
           --minutes M        like --budget, in minutes; without --seeds, run seeds until the time is up
@@ -36,6 +38,8 @@ internal sealed class Arguments
           --budget-seeds K   with --kill-table: the maximum number of seeds per planted bug
           --only NAME,...    with --kill-table: check only these planted bugs
         """;
+
+    private const int EffectsEach = 4;
 
     internal bool IsKillTable { get; private set; }
 
@@ -56,6 +60,9 @@ internal sealed class Arguments
 
     /// <summary>Whether some seeds of the log layer corrupt stored data.</summary>
     internal bool AllowsRot { get; private set; }
+
+    /// <summary>Whether every seed of the node layer uses effects replication.</summary>
+    internal bool ForcesEffects { get; private set; }
 
     internal ulong From { get; private set; } = 1;
 
@@ -85,6 +92,9 @@ internal sealed class Arguments
 
     /// <summary>The numbers of the faults to inject in a node-layer seed; null for all.</summary>
     internal IReadOnlySet<int>? Faults { get; private set; }
+
+    /// <summary>Returns whether a seed of the node layer uses effects replication.</summary>
+    internal bool UsesEffects(ulong seed) => ForcesEffects || seed % EffectsEach == 1;
 
     /// <returns>
     /// The arguments, or null if they are invalid, in which case <c>problem</c> is the error message.
@@ -157,6 +167,9 @@ internal sealed class Arguments
                 case "--kill-table":
                     arguments.IsKillTable = true;
                     break;
+                case "--effects":
+                    arguments.ForcesEffects = true;
+                    break;
                 case "--rot":
                     arguments.AllowsRot = true;
                     break;
@@ -188,6 +201,11 @@ internal sealed class Arguments
 
     private string? FindContradiction(string? layer)
     {
+        if (ForcesEffects && layer != "node")
+        {
+            return "--effects requires --layer node.";
+        }
+
         if (IsKillTable)
         {
             return layer is null or "core" or "log" or "node" or "sqlite" or "program"

@@ -52,7 +52,7 @@ internal sealed class FaultShrinker(Arguments arguments)
         string faults = kept.Count == 0 ? "0" : string.Join(',', kept);
         Console.WriteLine(
             $"  replay: ./swarm {PlantedBug.Property}--layer node --seeds 1 --from {arguments.From} --seconds "
-                + $"{arguments.Seconds} --faults {faults} --trace"
+                + $"{arguments.Seconds} --faults {faults} --trace{(arguments.ForcesEffects ? " --effects" : "")}"
         );
         return 1;
     }
@@ -85,6 +85,7 @@ internal sealed class FaultShrinker(Arguments arguments)
             {
                 Seconds = arguments.Seconds,
                 Faults = faults?.ToHashSet(),
+                ReplicatesEffects = arguments.UsesEffects(arguments.From),
                 Trace = trace,
             }
         );

@@ -233,7 +233,8 @@ internal sealed partial class KillTable
             : _arguments.IsSqlite ? "sqlite"
             : _arguments.IsProgram ? "program"
             : "core";
-        return [.. rot, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
+        string[] effects = _arguments.ForcesEffects ? ["--effects"] : [];
+        return [.. rot, .. effects, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
 
     /// <summary>

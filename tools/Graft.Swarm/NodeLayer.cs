@@ -9,12 +9,14 @@ namespace Graft.Swarm;
 /// <param name="makeSubject">
 /// Creates the state machine under test for a seed, or returns null to use the simulator's built-in list.
 /// </param>
-/// <param name="faults">The numbers of the faults to inject; null for all.</param>
+/// <param name="ownMachine">
+/// The options for runs of the built-in list alone, or null if there is a state machine under test.
+/// </param>
 internal sealed class NodeLayer(
     string name,
     int simulatedSeconds,
     Func<ulong, Subject?> makeSubject,
-    IReadOnlySet<int>? faults = null
+    Arguments? ownMachine = null
 ) : SeedLayer
 {
     // Every third seed uses interactive transactions.
@@ -45,7 +47,8 @@ internal sealed class NodeLayer(
             new NodeRunSettings
             {
                 Seconds = simulatedSeconds,
-                Faults = faults,
+                Faults = ownMachine?.Faults,
+                ReplicatesEffects = ownMachine?.UsesEffects(seed) ?? false,
                 Trace = trace,
                 Subject = makeSubject(seed),
             }
@@ -54,7 +57,8 @@ internal sealed class NodeLayer(
     }
 
     internal override string ReplayCommand(ulong seed) =>
-        CoreLayer.ReplayCommand(name, PlantedBug.Property, seed, simulatedSeconds);
+        CoreLayer.ReplayCommand(name, PlantedBug.Property, seed, simulatedSeconds)
+        + (ownMachine is { ForcesEffects: true } ? " --effects" : "");
 
     internal static Subject MakeDatabase(ulong seed) =>
         seed % TransactionsEach == 0

@@ -26,7 +26,7 @@ internal sealed class SeedRun
         _layer =
             arguments.IsLog ? new LogLayer(arguments.AllowsRot)
             : arguments.IsInput ? new InputLayer()
-            : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments.Faults)
+            : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments)
             : arguments.IsSqlite ? new NodeLayer("sqlite", arguments.Seconds, NodeLayer.MakeDatabase)
             : arguments.IsProgram
                 ? new NodeLayer("program", arguments.Seconds, static _ => new ProgramSubject().Subject)

@@ -16,6 +16,9 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
 
     internal int Length => _applied.Count;
 
+    /// <summary>The last command, or an empty string if there is none.</summary>
+    internal string LastCommand => _applied is [.., string last] ? last : "";
+
     /// <summary>Initializes the state to the first <c>length</c> commands of the history.</summary>
     internal void Begin(int length)
     {
@@ -42,10 +45,17 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
         for (int i = 0; i < batch.Count; i++)
         {
             string command = NameOf(batch[i].Span);
-            history.Apply(node, _applied.Count, command, batch.At(i));
-            _applied.Add(command);
+            Append(command, batch.At(i));
             batch.Answer(i, Encoding.UTF8.GetBytes(Answer(_applied.Count, command)));
         }
+    }
+
+    internal Task PauseAsync() => pause();
+
+    private protected void Append(string command, in AppliedAt at)
+    {
+        history.Apply(node, _applied.Count, command, at);
+        _applied.Add(command);
     }
 
     public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)

@@ -29,6 +29,12 @@ public sealed class NodeRunSettings
     /// </summary>
     internal bool HasStateFaults { get; init; } = true;
 
+    /// <summary>
+    /// Whether the simulation's own state machine switches to effects replication. Requires that there is no
+    /// <see cref="Subject"/>.
+    /// </summary>
+    internal bool ReplicatesEffects { get; init; }
+
     /// <summary>The state machine under test, or null to use the simulation's own.</summary>
     internal Subject? Subject { get; init; }
 }

@@ -104,6 +104,7 @@ public sealed partial class NodeWorld
                 Id: not null
             }
         && node.Stored is not { HasFailed: true }
+        && node.Machine is not ExecutingListMachine { IsPoisoned: true }
         && node.StalledUntil <= _loop.Now
         && node.Disk is { HasDied: false, QuotaBytes: null };
 

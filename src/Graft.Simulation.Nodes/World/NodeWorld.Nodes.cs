@@ -123,15 +123,7 @@ public sealed partial class NodeWorld
             FlushTime = () => DrawFlushTime(node),
             DiskCalls = () => node.Disk.CallCount,
         };
-        ListMachine machine = node.Stored is { } stored
-            ? new StoredListMachine(
-                _history,
-                node.Name,
-                stored,
-                () => PauseApplyAsync(process),
-                () => PauseSnapshotAsync(process)
-            )
-            : new ListMachine(_history, node.Name, () => PauseApplyAsync(process), () => PauseSnapshotAsync(process));
+        ListMachine machine = CreateMachine(node, process);
         node.Machine = machine;
         IStateMachine used = machine;
         try
@@ -330,7 +322,7 @@ public sealed partial class NodeWorld
     {
         // Until the current turn ends, a process that died in a disk call may still see that call fail and raise an
         // alert.
-        if (node.Disk.HasDied)
+        if (node.Disk.HasDied || TryHandlePoison(node, alarm))
         {
             return;
         }
@@ -341,6 +333,13 @@ public sealed partial class NodeWorld
         {
             Trace(node.Name, $"stops applying after repeated crashes: {alarm.Message}");
             node.HasHeld = true;
+            return;
+        }
+
+        // The node died twice while executing the same command.
+        if (alarm.Kind == GroupAlarmKind.CommandRefused && node.StartCount > 2)
+        {
+            Trace(node.Name, $"refuses a command after repeated crashes: {alarm.Message}");
             return;
         }
 

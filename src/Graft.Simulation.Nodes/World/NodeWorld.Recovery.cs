@@ -32,7 +32,17 @@ public sealed partial class NodeWorld
         [
             AddClient([.. all.Select(static node => node.Address)]),
         ];
-        await CallForAsync(RecoveryTime, clients);
+        if (_options.Effects is null)
+        {
+            await CallForAsync(RecoveryTime, clients);
+        }
+        else
+        {
+            Task calls = CallForAsync(RecoveryTime * 2, clients);
+            await KillWhileStagingAsync(survivor);
+            await calls;
+        }
+
         Array.ForEach(lost, node => Retire(node, "is lost"));
 
         // Writes that the survivor lacks are lost, even acknowledged ones.

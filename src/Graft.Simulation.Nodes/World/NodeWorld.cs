@@ -30,7 +30,7 @@ public sealed partial class NodeWorld
     private NodeWorld(ulong seed, NodeRunSettings settings, WorldMeters meters)
     {
         var random = new SeededRandom(seed);
-        _options = new NodeWorldOptions(random.Fork());
+        _options = new NodeWorldOptions(random.Fork(), settings.ReplicatesEffects);
         (_settings, _meters) = (settings, meters);
         _loop = new WorldLoop(random.Fork()) { TurnEnded = OnTurnEnded };
         _network = new SimulatedNetwork(_loop, random.Fork(), _options.Network);
@@ -118,6 +118,7 @@ public sealed partial class NodeWorld
         await UntilAsync(HasLeader, "all nodes must follow one leader");
         _callers.AreDone = true;
         await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
+        await PlayEffectsAsync();
         await SettleAllAsync();
         await WriteLastAsync();
         await UntilAsync(HaveConverged, "all nodes must reach the same state");

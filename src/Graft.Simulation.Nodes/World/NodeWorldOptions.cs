@@ -18,7 +18,7 @@ internal sealed class NodeWorldOptions
 
     private readonly int[] _weights = new int[Kinds.Length];
 
-    internal NodeWorldOptions(SeededRandom random)
+    internal NodeWorldOptions(SeededRandom random, bool replicatesEffects)
     {
         Nodes = random.Chance(100) ? random.Next(1, 2) : random.Next(3, 5);
         Clients = random.Next(1, 3);
@@ -57,7 +57,7 @@ internal sealed class NodeWorldOptions
             _weights[(int)kind] = random.Chance(500) ? random.Next(1, most) : 0;
         }
 
-        IsStateStored = random.Chance(400);
+        IsStateStored = random.Chance(400) || replicatesEffects;
 
         // Limit corruption so that the cluster can always recover (a "fault atlas"). Only one disk is corrupted, and
         // every committed entry must also be on another disk. So there are at least three full members, no member
@@ -82,6 +82,7 @@ internal sealed class NodeWorldOptions
                 ? [NodeFault.Remove, NodeFault.Replace, NodeFault.Turnover]
                 : [NodeFault.CreateGroup, NodeFault.DeleteGroup]
         );
+        Effects = replicatesEffects ? new EffectsWorkload(random.Fork()) : null;
 
         void Disable(params ReadOnlySpan<NodeFault> kinds)
         {
@@ -145,6 +146,9 @@ internal sealed class NodeWorldOptions
     /// <summary>Whether state machines keep their state on a separate disk, rather than in memory.</summary>
     internal bool IsStateStored { get; }
 
+    /// <summary>The commands of a run with effects replication, or null in other runs.</summary>
+    internal EffectsWorkload? Effects { get; }
+
     /// <summary>Whether additional groups are created and written to.</summary>
     internal bool HasGroups { get; }
 
@@ -204,6 +208,7 @@ internal sealed class NodeWorldOptions
                 + $"ms, {OutstandingMax} concurrent calls, wall clock offset up to {WallErrorMax}, session lifetime "
                 + $"{SessionLifetime}, state comparisons every {CompareInterval.TotalMilliseconds} ms, state "
                 + $"{(IsStateStored ? "on disk" : "in memory")}{(HasGroups ? ", multiple groups" : "")}"
+                + $"{(Effects is null ? "" : $", {Effects}")}"
                 + $"{(HasRot ? ", one disk corrupted" : "")}"
                 + $"{(Gathers ? ", inline work" : "")}, receive limit {ReceivedBytesMax >> 10} KiB, clock drift up "
                 + $"to {DriftMax / 1000.0}‰, fsync up to {FlushTimeMax.TotalMilliseconds} ms, join timeout "

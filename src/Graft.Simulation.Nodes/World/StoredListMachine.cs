@@ -8,7 +8,7 @@ namespace Graft.Simulation.Nodes;
 /// <param name="state">The state that outlives the process.</param>
 /// <param name="pause">Delays an operation, to simulate a slow state machine.</param>
 /// <param name="write">Delays writing a snapshot, to simulate a large state.</param>
-internal sealed class StoredListMachine(
+internal class StoredListMachine(
     CommandHistory history,
     string node,
     StoredState state,
@@ -16,26 +16,24 @@ internal sealed class StoredListMachine(
     Func<Task> write
 ) : ListMachine(history, node, pause, write), IDiskStateMachine
 {
-    private readonly Func<Task> _pause = pause;
-
     public LogIndex Durable => state.Durable;
 
     public async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
-        await _pause();
+        await PauseAsync();
         Begin(state.Last.Length);
         return [.. state.Last.Rows.Select(static row => new StateRow(Convert.FromHexString(row.Key), row.Value))];
     }
 
-    public async ValueTask CommitAsync(StateCommit commit)
+    public virtual async ValueTask CommitAsync(StateCommit commit)
     {
-        await _pause();
+        await PauseAsync();
         state.Commit(Length, commit);
     }
 
-    public async ValueTask CheckpointAsync()
+    public virtual async ValueTask CheckpointAsync()
     {
-        await _pause();
+        await PauseAsync();
         state.Checkpoint();
     }
 

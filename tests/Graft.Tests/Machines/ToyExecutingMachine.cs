@@ -43,6 +43,8 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
 
     internal int StagedParts { get; private set; }
 
+    internal int ImagesWritten { get; private set; }
+
     /// <summary>The commands that this node's executors have started, in order.</summary>
     internal List<string> Executed { get; } = [];
 
@@ -170,7 +172,7 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         new(Bytes(Text));
 
-    public ValueTask<IStateImage> CaptureAsync() => new(new Image(Bytes(Text)));
+    public ValueTask<IStateImage> CaptureAsync() => new(new Image(this, Bytes(Text)));
 
     public async ValueTask<IStateDigest?> BeginDigestAsync() => StateDigest.Of(await CaptureAsync());
 
@@ -184,10 +186,13 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
         ];
     }
 
-    private sealed class Image(byte[] bytes) : IStateImage
+    private sealed class Image(ToyExecutingMachine machine, byte[] bytes) : IStateImage
     {
-        public ValueTask WriteAsync(Stream image, CancellationToken cancellation) =>
-            image.WriteAsync(bytes, cancellation);
+        public ValueTask WriteAsync(Stream image, CancellationToken cancellation)
+        {
+            machine.ImagesWritten++;
+            return image.WriteAsync(bytes, cancellation);
+        }
 
         public void Dispose() { }
     }

@@ -11,6 +11,17 @@ internal sealed class ToyStore
 
     internal SortedDictionary<string, byte[]> Rows { get; } = new(StringComparer.Ordinal);
 
+    internal ToyStore Copy()
+    {
+        var copy = new ToyStore { Items = Items, Applied = Applied };
+        foreach ((string key, byte[] value) in Rows)
+        {
+            copy.Rows.Add(key, [.. value]);
+        }
+
+        return copy;
+    }
+
     internal void Commit(IEnumerable<string> items, StateCommit commit)
     {
         (Items, Applied) = ([.. items], commit.Applied);
