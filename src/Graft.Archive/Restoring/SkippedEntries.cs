@@ -18,13 +18,16 @@ internal sealed class SkippedEntries(GroupSource source)
         CancellationToken cancellation
     )
     {
-        foreach (
-            SkipName marker in history.Skips.Where(each => each.Index > snapshot && !_confirmed.Contains(each.Index))
-        )
+        foreach (SkipName marker in history.Skips.Where(each => !_confirmed.Contains(each.Index)))
         {
             try
             {
                 _confirmed.UnionWith(await SkipMark.ReadAsync(source.Store, [marker], source.Keys, cancellation));
+            }
+            catch (ArchiveException exception) when (exception.IsOfObject && marker.Index <= snapshot)
+            {
+                // Treat the marker as missing, so that a stray object can't make the snapshot unusable. If the snapshot
+                // does include a skipped entry, the replay finds the skip command and starts over.
             }
             catch (ArchiveException exception) when (exception.IsOfObject)
             {
@@ -44,8 +47,7 @@ internal sealed class SkippedEntries(GroupSource source)
             }
         }
 
-        // A marker within the snapshot needn't be authentic: it can only cause the snapshot to be rejected.
-        return [.. _confirmed.Union(history.Skips.Select(static each => each.Index))];
+        return [.. _confirmed];
     }
 
     /// <summary>Records an entry if it is a skip command.</summary>

@@ -7,7 +7,7 @@ namespace Graft.Archive;
 /// <param name="Why">A description of the problem and the remedy.</param>
 internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
 {
-    /// <summary>The skip markers that are missing or unreadable.</summary>
+    /// <summary>The skip markers that are missing or unreadable, and that the log confirms.</summary>
     internal IReadOnlyList<SkipName> Markers { get; init; } = [];
 
     /// <summary>The corrupt tails that make a restore fail although other objects contain all writes.</summary>
@@ -24,7 +24,7 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
     {
         CheckedObject[] read = [.. chain.Data.Select(checks.Find).OfType<CheckedObject>()];
 
-        // A restore reads only the names of the markers that its base snapshot covers.
+        // A restore ignores an unreadable marker that its base snapshot covers.
         SkipName[] markers =
         [
             .. read.SelectMany(static each => each.Skipped)
@@ -38,6 +38,9 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
                         .Where(marker => marker.Index > chain.BaseLast)
                 ),
         ];
+
+        // Writing any other marker again would make it authentic, and restores would then omit a write.
+        SkipName[] confirmed = Array.FindAll(markers, marker => read.Any(each => each.Skipped.Contains(marker.Index)));
         ChainProblem? problem =
             Array.Find(read, static each => each.HasOtherKey) is { } locked
                 ? new(ChainProblemKind.Outdated, OfKey(locked))
@@ -47,13 +50,21 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
                     "The cluster has switched to another SQLite library, and the archive has no base snapshot from "
                         + "after the switch yet. The leader uploads one automatically."
                 )
-            : markers is [var marker, ..]
+            : confirmed is [var missing, ..]
                 ? new(
                     ChainProblemKind.Lost,
-                    $"The skip marker {marker} is missing or unreadable. The leader writes it again automatically."
+                    $"The skip marker {missing} is missing or unreadable. The leader writes it again automatically."
                 )
+            : markers is [var stray, ..]
+                ? new(
+                    ChainProblemKind.Gap,
+                    $"The skip marker {stray} is unreadable, and the log doesn't confirm it. {GroupListing.StrayAdvice}"
+                )
+                {
+                    IsSnapshotUseless = stray.Index > chain.Last,
+                }
             : null;
-        return problem is null ? null : problem with { Markers = markers };
+        return problem is null ? null : problem with { Markers = confirmed };
     }
 
     /// <summary>Finds an object whose name claims an entry that the cluster hasn't committed.</summary>

@@ -76,6 +76,25 @@ public sealed partial class VerificationTests
             await ExpectVerifiedAsync(cluster);
         });
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(999)]
+    public void A_stray_skip_marker_is_never_made_authentic(ulong entry) =>
+        Play(async world =>
+        {
+            await using var cluster = new ArchivedCluster(_store, world.Time, seed: 1);
+            await WriteAsync(world, cluster, wait: 5);
+            await WriteAsync(world, cluster, wait: 5);
+            string stray = $"{new SkipName(Sample.Cluster, Sample.Group, Sample.Epoch, new(entry))}";
+
+            _store.Objects[stray] = [1];
+            await world.DelayAsync(Seconds(90));
+
+            // A new snapshot covers the marker of an existing entry.
+            Assert.Equal([1], _store.Objects[stray]);
+            Assert.Equal(entry == 2 ? (1, 0) : (0, 3), (NamesOf<BasePartName>(_store).Count, cluster.Troubles.Length));
+        });
+
     private string AddStray(string kind, Epoch epoch, DateTimeOffset now)
     {
         var snapshot = new BaseName(Sample.Cluster, Sample.Group, epoch, EntryId.Of(1, 999), now, 1);

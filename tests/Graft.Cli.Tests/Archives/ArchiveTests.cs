@@ -217,6 +217,23 @@ public sealed class ArchiveTests
         Assert.Contains(isSearch ? "INSERT" : "all", terminal.Out, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_stray_skip_marker_does_not_make_a_snapshot_unusable()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        ulong write = await server.WriteAsync($"{Orders}; INSERT INTO orders(buyer) VALUES ('ada')");
+        await server.WriteAsync("INSERT INTO orders(buyer) VALUES ('bob')");
+        await server.SealAsync(isKept: false);
+        await server.KeepBaseAsync();
+        string bases = Assert.Single(Directory.GetDirectories(server.Archive, "base", SearchOption.AllDirectories));
+        string markers = Directory.CreateDirectory(Path.Join(bases, "..", "skip")).FullName;
+        await File.WriteAllBytesAsync(Path.Join(markers, $"{write:x16}"), [1], TestContext.Current.CancellationToken);
+
+        await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--to", server.PathOf("newest.db"));
+
+        Assert.Equal("ada,bob", Buyers(server.PathOf("newest.db")));
+    }
+
     [Theory]
     [InlineData(-1, 0, "No listed restore point needs")]
     [InlineData(1, 8, "graft archive snapshot")]
