@@ -5,6 +5,10 @@ namespace Graft.Sqlite;
 /// <summary>Answers the planner's questions about one table from the <see cref="WriteHistory"/>.</summary>
 internal sealed class RowEvidence(UndoDatabase database, ComparedTable table, WriteHistory history, UndoJournal journal)
 {
+    /// <summary>The reason for skipping a changed row whose later writes the hooks don't report.</summary>
+    internal const string UntraceableWrite =
+        "a later write may have stored the same values again, and the log doesn't show in which rows";
+
     private readonly TableHistory? _write = history.OfWrite(table.Name);
     private readonly TableHistory? _later = history.Later(table.Name);
     private HashSet<long>? _renumbered;
@@ -72,7 +76,7 @@ internal sealed class RowEvidence(UndoDatabase database, ComparedTable table, Wr
 
         if (!tracked.IsTracked(history))
         {
-            return "a later write may have stored the same values again, and the log doesn't show in which rows";
+            return UntraceableWrite;
         }
 
         // The hooks also report a script that was rolled back, and only the journal shows whether there was one.

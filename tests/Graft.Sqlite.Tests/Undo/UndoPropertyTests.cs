@@ -36,6 +36,12 @@ public sealed class UndoPropertyTests
     [Fact]
     public void A_row_whose_reference_was_set_to_null_does_not_count_as_replaced() => Assert.Null(Run(629));
 
+    [Theory]
+    [InlineData(516)]
+    [InlineData(6841)]
+    public void A_later_statement_can_exclude_the_changed_rows_of_a_table_without_rowids(int seed) =>
+        Assert.Null(Run(seed, isObserved: true));
+
     [Fact]
     public void A_second_undo_can_renumber_a_row_that_the_first_one_skipped() => Assert.Null(Run(45));
 
@@ -70,7 +76,8 @@ public sealed class UndoPropertyTests
         files.Mistake(() => workload.Write(isBenign ? workload.Delete() : workload.Mistake()));
         var after = new State(files, workload);
         workload.Log.Append("-- later\n");
-        int writes = WriteSome(random.Next(7));
+        int attempts = random.Next(7);
+        int writes = WriteSome(attempts);
         UndoPlan plan = files.Plan();
         workload.Log.Append("-- between the plan and the script\n");
         var planned = new State(files, workload);
@@ -98,8 +105,16 @@ public sealed class UndoPropertyTests
             "; ",
             plan.Tables.SelectMany(t => t.Skipped.Select(s => $"{s}").Append(t.Omission))
         );
+
+        // The log doesn't show which rows of a WITHOUT ROWID table a later statement wrote, even one that failed.
+        bool isUntraceable =
+            attempts + writes > 0
+            && plan.Tables.Any(shown =>
+                shown.Skipped.Exists(static row => row.Reason == RowEvidence.UntraceableWrite)
+                && files.Query($"SELECT 1 FROM pragma_table_list({SqlLiteral.Of(shown.Name)}) WHERE wr").Count > 0
+            );
         Assert.True(
-            plan.IsComplete || (!isBenign && (writes + races > 0 || !enforcesKeys)),
+            plan.IsComplete || isUntraceable || (!isBenign && (writes + races > 0 || !enforcesKeys)),
             $"needlessly skipped: {reasons}"
         );
         Assert.Equal(live.AuditRows, result.AuditRows);
