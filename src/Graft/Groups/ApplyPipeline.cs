@@ -42,7 +42,6 @@ internal sealed class ApplyPipeline
     // entry.
     private EntryId _opened;
     private StatePosition _reached;
-    private EntryId? _beforeParts;
     private bool _isReplaying;
 
     internal ApplyPipeline(
@@ -88,16 +87,16 @@ internal sealed class ApplyPipeline
     internal LogIndex Durable => _reached.Durable;
 
     /// <summary>The last applied execution, or the default value while the group replicates commands.</summary>
-    internal ExecutionId LastExecution { get; private set; }
+    internal ExecutionId LastExecution => _reached.LastExecution;
 
     /// <summary>Whether the applied state has switched to effects.</summary>
     internal bool ReplicatesEffects => LastExecution != default;
 
     /// <summary>Whether parts of effects are applied, but their final entry is not.</summary>
-    internal bool IsStaging => _beforeParts is not null;
+    internal bool IsStaging => _reached.BeforeParts is not null;
 
     /// <summary>The last entry of a snapshot that is taken now.</summary>
-    internal LogIndex Capturable => _beforeParts?.Index ?? Applied;
+    internal LogIndex Capturable => _reached.BeforeParts?.Index ?? Applied;
 
     internal SessionClock Sessions { get; }
 
@@ -402,16 +401,15 @@ internal sealed class ApplyPipeline
     internal void Reach(StatePosition position)
     {
         // The report of a capture can arrive after that of a later batch.
-        if (position.Applied.Index >= Applied)
-        {
-            (Applied, LastExecution, _beforeParts) = (
-                position.Applied.Index,
-                position.LastExecution,
-                position.BeforeParts
-            );
-        }
-
-        _reached = position;
+        _reached =
+            position.Applied.Index >= Applied
+                ? position
+                : position with
+                {
+                    LastExecution = _reached.LastExecution,
+                    BeforeParts = _reached.BeforeParts,
+                };
+        Applied = LogIndex.Max(Applied, position.Applied.Index);
         Sessions.Reach(position.SessionClock);
     }
 
