@@ -42,6 +42,22 @@ groups:
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is applying committed entries too slowly, or has stopped applying them" }
 
+      # The next three rules apply only to effects replication.
+      - alert: GraftDatabaseDamaged
+        expr: max by (job) (graft_database_damaged) == 1
+        labels: { severity: page }
+        annotations: { summary: "The database is damaged on all nodes: restore a backup" }
+
+      - alert: GraftExecutorFailing
+        expr: graft_execution_failing == 1
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} is the leader but can't execute writes: run graft doctor" }
+
+      - alert: GraftCommandQuarantined
+        expr: graft_execution_refusing == 1
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} refuses a write that has repeatedly crashed the node" }
+
       - alert: GraftWritesRefused
         expr: increase(graft_write_overloads_total[5m]) > 0
         labels: { severity: ticket }

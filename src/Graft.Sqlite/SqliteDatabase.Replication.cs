@@ -3,6 +3,8 @@ namespace Graft.Sqlite;
 /// <content>Switches the cluster from statement replication to effects replication.</content>
 public sealed partial class SqliteDatabase
 {
+    private const string UpgradeUnfinished = "not all members run Graft 0.3.0 or later; finish the upgrade first";
+
     /// <summary>
     /// Switches the database to <see cref="ReplicationMode.Effects"/> on all nodes, at the same log position. The
     /// switch can't be undone, and releases before 0.3.0 can't run on the nodes afterwards, even if the switch fails
@@ -23,32 +25,54 @@ public sealed partial class SqliteDatabase
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask SwitchToEffectsAsync(CancellationToken cancellation = default)
     {
-        await AgreeBeforeAsync(default, cancellation);
-        await CatchUpAsync(cancellation);
-        if (Machine.Replication == ReplicationMode.Effects)
-        {
-            return;
-        }
-
-        TimeSpan timeout = EndTimeout + TimeSpan.FromSeconds(Machine.DatabaseBytes / EndBytesPerSecond);
-        string? obstacle = Machine.AllowsEffects
-            ? await Group.SwitchPreflight.FindObstacleAsync(timeout + Machine.DigestTime, cancellation)
-            : "not all members run Graft 0.3.0 or later; finish the upgrade first";
-        if (obstacle is not null)
+        if ((await TrySwitchToEffectsAsync(sender: null, cancellation)).Obstacle is { } obstacle)
         {
             throw new InvalidOperationException($"The database can't switch to effects replication: {obstacle}.");
         }
+    }
+
+    /// <summary>Asks the members whether they are ready for the switch, without comparing their states.</summary>
+    /// <exception cref="RejectedException">This node can't catch up with the leader.</exception>
+    internal async ValueTask<SwitchPlan> PlanSwitchAsync(CancellationToken cancellation)
+    {
+        await AgreeBeforeAsync(default, cancellation);
+        await CatchUpAsync(cancellation);
+        ReplicationMode mode = Machine.Replication;
+        string? obstacle =
+            mode == ReplicationMode.Effects ? null
+            : Machine.AllowsEffects ? await Group.SwitchPreflight.AskMembersAsync(cancellation)
+            : UpgradeUnfinished;
+        return new SwitchPlan(mode, Machine.CopyBytesMax, obstacle);
+    }
+
+    /// <summary>Like <see cref="SwitchToEffectsAsync"/>, but returns an obstacle instead of throwing.</summary>
+    /// <param name="sender">The user whose permissions the leader checks; null for this node.</param>
+    /// <param name="cancellation">Cancels the wait. The switch may still take effect.</param>
+    /// <returns>The plan from before the switch. Unless the plan has an obstacle, the database has switched.</returns>
+    internal async ValueTask<SwitchPlan> TrySwitchToEffectsAsync(CommandSender? sender, CancellationToken cancellation)
+    {
+        SwitchPlan plan = await PlanSwitchAsync(cancellation);
+        if (plan.Mode == ReplicationMode.Effects || plan.Obstacle is not null)
+        {
+            return plan;
+        }
+
+        TimeSpan timeout = EndTimeout + TimeSpan.FromSeconds(Machine.DatabaseBytes / EndBytesPerSecond);
+        if (
+            await Group.SwitchPreflight.CompareStatesAsync(timeout + Machine.DigestTime, cancellation) is { } difference
+        )
+        {
+            return plan with { Obstacle = difference };
+        }
 
         WriteResult written = await Group.WriteOwnedAsync(
-            Machine.SwitchCommand(onlyIfNew: false),
+            Machine.WithSender(Machine.SwitchCommand(onlyIfNew: false), sender),
             new WriteOptions { Timeout = timeout },
             cancellation
         );
         if (SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal)
         {
-            throw new InvalidOperationException(
-                $"The database can't switch to effects replication: {refusal.Message}."
-            );
+            return plan with { Obstacle = refusal.Message };
         }
 
         try
@@ -59,6 +83,8 @@ public sealed partial class SqliteDatabase
         {
             // The switch is committed, and this node applies it when it has caught up.
         }
+
+        return plan;
     }
 
     // Agrees on the engine of a new database, and also switches to effects replication if the options ask for it.

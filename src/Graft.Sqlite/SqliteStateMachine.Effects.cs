@@ -17,6 +17,9 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// <summary>The last committed execution; the default value under statement replication. Thread-safe.</summary>
     internal ExecutionId LastExecution => (_replica as EffectsReplica)?.LastExecution ?? default;
 
+    /// <summary>An upper bound on the size of a copy of the database, which includes the WAL's pages.</summary>
+    internal long CopyBytesMax => DatabaseBytes + (_replica?.JournalBytes ?? 0);
+
     /// <summary>The time that this node needs to read the whole database for a state comparison.</summary>
     internal TimeSpan DigestTime => TimeSpan.FromSeconds(DatabaseBytes / _services.Options.DigestBytesPerSecond);
 
@@ -47,9 +50,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     string? IExecutingStateMachine.WhyNotSwitch()
     {
-        // The new base file, the log that carries it, and the next snapshot or the leader's scratch copy.
-        const int Copies = 3;
-        long needed = Copies * (DatabaseBytes + (_replica?.JournalBytes ?? 0));
+        long needed = SwitchPlan.Copies * CopyBytesMax;
         return _replica is StatementReplica && _services.Space is { } space && !space.HasSpaceFor(needed)
             ? $"needs {(needed >> 20) + 1} MiB of free disk space beyond its reserve for three copies of the "
                 + $"database, but has {space.FreeBytes >> 20} MiB in total"

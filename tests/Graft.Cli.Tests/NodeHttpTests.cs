@@ -3,6 +3,7 @@ using System.Text;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -43,6 +44,7 @@ public sealed class NodeHttpTests
             DataDirectory = directory.FullName,
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = true,
+            Replication = ServerReplication.Mode,
             ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
         };
         try

@@ -3,6 +3,7 @@ using System.Text;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -58,6 +59,7 @@ public sealed class RestoreTests
                     DataDirectory = Path.Combine(directory, "node"),
                     Listen = new NodeAddress("127.0.0.1", 0),
                     Found = true,
+                    Replication = ServerReplication.Mode,
                     ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
                 },
                 TestContext.Current.CancellationToken
@@ -91,6 +93,7 @@ public sealed class RestoreTests
                 DataDirectory = Path.Combine(directory, "node"),
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
+                Replication = ServerReplication.Mode,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };
             await using GraftServer server = await GraftServer.StartAsync(
@@ -142,6 +145,7 @@ public sealed class RestoreTests
                 DataDirectory = Path.Combine(directory, "node"),
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
+                Replication = ServerReplication.Mode,
                 ForeignKeys = isEnforced,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };

@@ -75,6 +75,7 @@ internal sealed class NodeHttp : IDisposable
     /// content. Nodes of the first release send that body with status 200.
     /// </param>
     /// <param name="needsLogin">False for resources that require no authentication.</param>
+    /// <param name="takesConflict">Whether to return, rather than throw for, a 409 response.</param>
     /// <exception cref="FailureException">The response is an error, or no node responds.</exception>
     internal async Task<HttpResponseMessage> SendAsync(
         HttpMethod method,
@@ -82,7 +83,8 @@ internal sealed class NodeHttp : IDisposable
         HttpContent? content,
         CancellationToken cancellation,
         bool takesRefusal = false,
-        bool needsLogin = true
+        bool needsLogin = true,
+        bool takesConflict = false
     )
     {
         Outcome outcome = method == HttpMethod.Get ? Outcome.None : Outcome.Unknown;
@@ -95,7 +97,11 @@ internal sealed class NodeHttp : IDisposable
                 HttpCompletionOption.ResponseHeadersRead,
                 cancellation
             );
-            if (response.IsSuccessStatusCode || (takesRefusal && IsRefusal(response)))
+            if (
+                response.IsSuccessStatusCode
+                || (takesRefusal && IsRefusal(response))
+                || (takesConflict && response.StatusCode == HttpStatusCode.Conflict)
+            )
             {
                 return response;
             }

@@ -1,3 +1,5 @@
+using Graft.Sqlite;
+
 namespace Graft.Cli;
 
 /// <summary>
@@ -290,6 +292,20 @@ internal static class SettingCatalog
         Default = "UTC",
     };
 
+    internal static readonly Setting Replication = new(
+        "replication",
+        "GRAFT_REPLICATION",
+        "--replication",
+        "What a new cluster replicates: statements or effects. Switch an existing one with 'graft configuration set'"
+    )
+    {
+        Use = SettingUse.Nodes,
+        Default =
+            SqliteOptions.DefaultReplication == ReplicationMode.Effects
+                ? ReplicationModeNames.Effects
+                : ReplicationModeNames.Statements,
+    };
+
     internal static readonly Setting ElectionTimeout = new(
         "election-timeout",
         "GRAFT_ELECTION_TIMEOUT",
@@ -462,6 +478,7 @@ internal static class SettingCatalog
         Sqlite,
         ForeignKeys,
         TimeZone,
+        Replication,
         ElectionTimeout,
         AllowAnonymous,
         AllowHost,

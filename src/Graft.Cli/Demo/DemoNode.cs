@@ -116,7 +116,7 @@ internal sealed class DemoNode : IAsyncDisposable
         start.Environment["DOTNET_EnableDiagnostics"] = "0";
 
         // These variables configure the user's real cluster. The demo is a separate cluster without authentication.
-        foreach (Setting setting in SettingCatalog.All.Where(static each => each != SettingCatalog.Otlp))
+        foreach (Setting setting in SettingCatalog.All.Except([SettingCatalog.Otlp, SettingCatalog.Replication]))
         {
             start.Environment.Remove(setting.Variable);
         }

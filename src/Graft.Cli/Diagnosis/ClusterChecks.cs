@@ -229,6 +229,7 @@ internal static class ClusterChecks
             );
         }
 
+        ReplicationChecks.Add(checks, reports, commandSuffix);
         AddDisks(checks, reports);
         AddClocks(checks, reports);
         ArchiveChecks.Add(checks, reports);

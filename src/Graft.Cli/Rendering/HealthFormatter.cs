@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Graft.Network;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -40,6 +41,10 @@ internal static class HealthFormatter
             : "no backup recorded on the reachable nodes",
             .. leader.TimeZone is "" or "UTC" ? Array.Empty<string>() : [$"time zone {leader.TimeZone}"],
             .. leader.DropTableCascade == true ? [$"{DropTableCascade.Key} on"] : Array.Empty<string>(),
+            .. leader.ReplicatesEffects is { } effects
+            && ReplicationModeNames.Of(effects) != SettingCatalog.Replication.Default
+                ? [$"replicates {ReplicationModeNames.Of(effects)}"]
+                : Array.Empty<string>(),
         ];
         return $"{string.Join("   ", writes)}\n{string.Join("   ", data)}\n"
             + (OfProgram(view, vitals) is { Length: > 0 } program ? program : ArchiveText.Line(vitals.Archive))
@@ -135,6 +140,21 @@ internal static class HealthFormatter
                 + "nodes; run graft doctor for details\n";
         }
 
+        if (view.Members.Any(member => vitals.Find(member.Node)?.Damage.Length > 0))
+        {
+            return "next: the database is damaged on all nodes; run graft doctor for details\n";
+        }
+
+        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.ExecutorProblem.Length > 0) is { } failing)
+        {
+            return $"next: {NodeNames.Name(failing)} can't execute writes; run graft doctor for details\n";
+        }
+
+        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.RefusedCommand.Length > 0) is { } refusing)
+        {
+            return $"next: a write has repeatedly crashed {NodeNames.Name(refusing)}; run graft doctor for details\n";
+        }
+
         if (vitals.Archive.State == ArchiveState.Failing)
         {
             return "next: the archive is failing; run graft doctor for details\n";
@@ -202,6 +222,11 @@ internal static class HealthFormatter
                 json.WriteBoolean("dropTableCascade", cascades);
             }
 
+            if (leader.ReplicatesEffects is { } effects)
+            {
+                json.WriteString("replication", ReplicationModeNames.Of(effects));
+            }
+
             if (leader.IsSingleCopy is { } isSingle)
             {
                 json.WriteBoolean("singleCopy", isSingle);
@@ -237,6 +262,21 @@ internal static class HealthFormatter
         if (own.ArchiveTrouble.Length > 0)
         {
             json.WriteString("archiveTrouble", own.ArchiveTrouble);
+        }
+
+        if (own.Damage.Length > 0)
+        {
+            json.WriteString("damage", own.Damage);
+        }
+
+        if (own.ExecutorProblem.Length > 0)
+        {
+            json.WriteString("executorProblem", own.ExecutorProblem);
+        }
+
+        if (own.RefusedCommand.Length > 0)
+        {
+            json.WriteString("refusedCommand", own.RefusedCommand);
         }
 
         if (own.Program.Length > 0)

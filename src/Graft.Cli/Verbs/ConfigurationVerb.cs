@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Graft.Network;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -14,9 +15,9 @@ internal static class ConfigurationVerb
                 Examples = ["graft configuration -c 127.0.0.1:8080"],
                 Remarks =
                 [
-                    "Three settings are cluster-wide: the membership (see graft member), the time",
-                    "zone, and drop-table-cascade. All other settings are per node and are read at",
-                    "startup. To list them, run graft config explain --node.",
+                    "Four settings are cluster-wide: the membership (see graft member), the time",
+                    "zone, drop-table-cascade and replication. All other settings are per node and",
+                    "are read at startup. To list them, run graft config explain --node.",
                 ],
             },
             ShowAsync
@@ -42,13 +43,20 @@ internal static class ConfigurationVerb
                 .Select(static each => $"{each.Key}="),
         ]);
         setting.CompletionSources.Add($"{DropTableCascade.Key}=");
+        var dryRun = new Option<bool>("--dry-run")
+        {
+            Description = "For replication: print the plan and change nothing",
+        };
+        var yes = new Option<bool>("--yes", "-y") { Description = "For replication: skip the confirmation prompt" };
         var verb = new GraftVerb("set", "Change a cluster setting, or explain where to change a node's setting")
         {
             Arguments = { setting },
+            Options = { dryRun, yes },
             Examples =
             [
                 "graft configuration set time-zone=Europe/Berlin",
                 "graft configuration set drop-table-cascade=on",
+                "graft configuration set replication=effects --dry-run",
                 "graft configuration set election-timeout=1s",
             ],
             Remarks =
@@ -59,6 +67,8 @@ internal static class ConfigurationVerb
                 "With drop-table-cascade=on, DROP TABLE runs foreign key actions such as ON",
                 "DELETE CASCADE. The default is off, so that a migration can rebuild a table",
                 "without losing the rows that reference it.",
+                "With replication=effects, only the leader executes SQL. The switch pauses",
+                "writes and can't be undone. See graft help replication-modes.",
                 "Each node reads all other settings at startup, so you can correct them even if",
                 "the cluster has no quorum. Change and restart one node at a time.",
             ],
@@ -66,6 +76,24 @@ internal static class ConfigurationVerb
         return verbs.Calling(verb, (run, connection, cancellation) =>
         {
             string[] parts = run.Typed.GetValue(setting)!.Split('=', 2);
+            bool isDryRun = run.Typed.GetValue(dryRun);
+            if (parts is [var name, var mode] && name == SettingCatalog.Replication.Key)
+            {
+                return ClusterReplication.SetAsync(
+                    run,
+                    connection,
+                    mode,
+                    isDryRun,
+                    run.Typed.GetValue(yes),
+                    cancellation
+                );
+            }
+
+            if (isDryRun)
+            {
+                throw Failure.Usage("--dry-run applies only to replication=MODE");
+            }
+
             if (parts is [var key, var zone] && key == SettingCatalog.TimeZone.Key)
             {
                 return ClusterTimeZone.SetAsync(run, connection, zone, cancellation);
@@ -128,7 +156,13 @@ internal static class ConfigurationVerb
         );
         NodeVitals? leader = (await MemberHealth.QueryAsync(run, view, cancellation)).Find(view.Leader);
         await run.Terminal.Out.WriteAsync(
-            Render(view, isIndented: !run.IsJson, leader?.TimeZone ?? "", leader?.DropTableCascade)
+            Render(
+                view,
+                isIndented: !run.IsJson,
+                leader?.TimeZone ?? "",
+                leader?.DropTableCascade,
+                leader?.ReplicatesEffects
+            )
         );
         return 0;
     }
@@ -137,7 +171,8 @@ internal static class ConfigurationVerb
         MembersView view,
         bool isIndented,
         string timeZone = "",
-        bool? dropTableCascade = null
+        bool? dropTableCascade = null,
+        bool? replicatesEffects = null
     ) =>
         JsonText.Of(
             json =>
@@ -167,6 +202,11 @@ internal static class ConfigurationVerb
                 if (dropTableCascade is { } cascades)
                 {
                     json.WriteBoolean("DropTableCascade", cascades);
+                }
+
+                if (replicatesEffects is { } effects)
+                {
+                    json.WriteString("Replication", ReplicationModeNames.Of(effects));
                 }
 
                 json.WriteEndObject();

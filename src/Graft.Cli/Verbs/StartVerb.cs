@@ -108,6 +108,14 @@ internal static class StartVerb
         HelpName = "zone",
     };
 
+    private static readonly Option<string?> Replication = Globals.Choice(
+        "--replication",
+        null,
+        $"What a new cluster replicates (default {SettingCatalog.Replication.Default})",
+        "statements",
+        "effects"
+    );
+
     private static readonly Option<string[]> AllowHost = new("--allow-host")
     {
         Description = "Accept HTTP requests for this host name, or * for any. IP addresses are always accepted",
@@ -203,6 +211,7 @@ internal static class StartVerb
                 Sqlite,
                 Keys,
                 Zone,
+                Replication,
                 Election,
                 Page,
                 Delay,
@@ -283,6 +292,11 @@ internal static class StartVerb
         {
             // If the setting is absent, the node adopts the cluster's value.
             server.ForeignKeys = keys;
+        }
+
+        if (run.Text(Replication, SettingCatalog.Replication) is { } mode)
+        {
+            server.Replication = ClusterReplication.Parse(mode, run.SourceOf(Replication, SettingCatalog.Replication));
         }
 
         bool isForced = typed.GetValue(ForceNew);

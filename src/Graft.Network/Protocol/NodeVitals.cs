@@ -96,6 +96,21 @@ public sealed record NodeVitals
     internal bool? DropTableCascade { get; init; }
 
     /// <summary>
+    /// Whether the node's database replicates effects instead of statements. Null if the node has no SQL database, or
+    /// if its version supports only statements.
+    /// </summary>
+    internal bool? ReplicatesEffects { get; init; }
+
+    /// <summary>Structural damage that is in the database on all nodes. Empty if none is known.</summary>
+    internal string Damage { get; init; } = "";
+
+    /// <summary>Why this leader can't execute writes. Empty if there is no such problem.</summary>
+    internal string ExecutorProblem { get; init; } = "";
+
+    /// <summary>Why the node has recently refused a write that had crashed it. Empty if it has refused none.</summary>
+    internal string RefusedCommand { get; init; } = "";
+
+    /// <summary>
     /// The names of the databases that the application was started with, separated by slashes. Each name is prefixed
     /// with <c>+</c> if this machine has the file, and with <c>-</c> otherwise. Empty for nodes of version 0.2.0.
     /// </summary>
@@ -219,6 +234,9 @@ public sealed record NodeVitals
             Program,
             ProgramNotes,
             ProgramDatabases,
+            Damage,
+            ExecutorProblem,
+            RefusedCommand,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
@@ -256,6 +274,7 @@ public sealed record NodeVitals
             ArchiveUntil?.UtcTicks,
             ArchiveLag?.Ticks,
             IsWitness ? 1 : null,
+            Number(ReplicatesEffects),
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -324,6 +343,9 @@ public sealed record NodeVitals
             FirstText + 10 => vitals with { Program = text },
             FirstText + 11 => vitals with { ProgramNotes = text },
             FirstText + 12 => vitals with { ProgramDatabases = text },
+            FirstText + 13 => vitals with { Damage = text },
+            FirstText + 14 => vitals with { ExecutorProblem = text },
+            FirstText + 15 => vitals with { RefusedCommand = text },
             _ => vitals,
         };
 
@@ -366,6 +388,7 @@ public sealed record NodeVitals
             30 => vitals with { ArchiveUntil = At(number) },
             31 => vitals with { ArchiveLag = new TimeSpan(number) },
             32 => vitals with { IsWitness = number != 0 },
+            33 => vitals with { ReplicatesEffects = number != 0 },
             _ => vitals,
         };
 

@@ -259,6 +259,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                     ["fk_constraints"] = machine.EnforcesForeignKeys ? "enabled" : "disabled",
                     ["time_zone"] = machine.TimeZone?.Name,
                     ["drop_table_cascade"] = machine.DropTableCascade,
+                    ["replication"] = ReplicationModeNames.Of(machine.Replication),
                 }
                 : null,
             ["transactions"] = vitals.Database.Machine?.OpenTransactions is { } transactions
@@ -269,6 +270,9 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             ["nodes"] = members,
             ["halted"] = status.Halted?.Message,
             ["divergence"] = status.Divergence,
+            ["damage"] = vitals.Database.Machine?.StructuralDamage,
+            ["executor_problem"] = status.Execution?.Problem,
+            ["refused_command"] = status.Execution?.Refusal,
         };
     }
 

@@ -40,6 +40,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             .. OfLeader(status, members),
             .. members.SelectMany(member => OfMember(status, member)),
             .. reports.SelectMany(report => OfNode(report, members)),
+            .. OfEffects(reports, members),
             .. OfCluster(reports, members.All(static member => member.IsReachable), now),
         ];
         lock (_gate)
@@ -95,6 +96,50 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 "one more failure will stop all writes",
                 voters > 2 ? "a voter is down" : "a cluster needs three voters to tolerate one failure"
             );
+        }
+    }
+
+    private static IEnumerable<ClusterAlarm> OfEffects(
+        IReadOnlyList<MemberReport> reports,
+        IReadOnlyList<SeenMember> members
+    )
+    {
+        // All nodes have the same pages, so one report of damage stands for all.
+        if (reports.FirstOrDefault(static report => report.Vitals?.Damage.Length > 0)?.Vitals is { } damaged)
+        {
+            yield return new ClusterAlarm(
+                "damage",
+                IsError: true,
+                "the database is damaged on all nodes",
+                $"{damaged.Damage}; restore a backup, or restore the archive to a time before the damage",
+                "graft help replication-modes"
+            );
+        }
+
+        foreach (SeenMember node in members)
+        {
+            NodeVitals? vitals = reports.FirstOrDefault(report => report.Node == node.Member.Id)?.Vitals;
+            if (vitals?.ExecutorProblem is { Length: > 0 } problem)
+            {
+                yield return new ClusterAlarm(
+                    $"executor {node.Member.Id}",
+                    IsError: true,
+                    $"{node.Called} can't execute writes",
+                    problem,
+                    "graft help replication-modes"
+                );
+            }
+
+            if (vitals?.RefusedCommand is { Length: > 0 } refusal)
+            {
+                yield return new ClusterAlarm(
+                    $"refused {node.Member.Id}",
+                    IsError: true,
+                    $"{node.Called} refuses a write that has repeatedly crashed the node",
+                    refusal,
+                    "graft help replication-modes"
+                );
+            }
         }
     }
 

@@ -22,6 +22,9 @@ internal interface ISqlDatabase
     /// </summary>
     int RequestBytesMax => int.MaxValue;
 
+    private static NotSupportedException NoReplicationMode =>
+        new("Only a cluster whose state machine is SQLite has a replication mode.");
+
     /// <summary>Replicates a request. Throws the same exceptions as <see cref="GraftGroup.WriteAsync"/>.</summary>
     ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation);
 
@@ -96,6 +99,13 @@ internal interface ISqlDatabase
         IProgress<long> progress,
         CancellationToken cancellation
     );
+
+    /// <summary>Previews a switch to effects replication. See <see cref="SqliteDatabase.PlanSwitchAsync"/>.</summary>
+    ValueTask<SwitchPlan> PlanSwitchAsync(CancellationToken cancellation) => throw NoReplicationMode;
+
+    /// <summary>Switches to effects replication. See <see cref="SqliteDatabase.TrySwitchToEffectsAsync"/>.</summary>
+    ValueTask<SwitchPlan> TrySwitchToEffectsAsync(CommandSender? sender, CancellationToken cancellation) =>
+        throw NoReplicationMode;
 
     /// <summary>Writes a copy of this node's database. See <see cref="SqliteStateMachine.BackupAsync"/>.</summary>
     ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation);

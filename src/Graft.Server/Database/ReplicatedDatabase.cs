@@ -108,6 +108,12 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
         CancellationToken cancellation
     ) => database.RunForAsync(sender, sql, stepBudget, lifetime, options, progress, cancellation);
 
+    public ValueTask<SwitchPlan> PlanSwitchAsync(CancellationToken cancellation) =>
+        database.PlanSwitchAsync(cancellation);
+
+    public ValueTask<SwitchPlan> TrySwitchToEffectsAsync(CommandSender? sender, CancellationToken cancellation) =>
+        database.TrySwitchToEffectsAsync(sender, cancellation);
+
     public ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation) =>
         database.Machine.BackupAsync(target, vacuum, cancellation);
 

@@ -62,6 +62,13 @@ internal sealed class NodeHealthCollector : IDisposable
             Library = Database.Machine?.ExplainLibrary(_cluster.Group.Members) ?? "",
             TimeZone = Database.Machine?.TimeZone?.Name ?? "",
             DropTableCascade = Database.Machine?.DropTableCascade,
+            ReplicatesEffects =
+                Database.Machine is { } machine && !status.IsWitness
+                    ? machine.Replication == ReplicationMode.Effects
+                    : null,
+            Damage = Database.Machine?.StructuralDamage ?? "",
+            ExecutorProblem = status.Execution?.Problem ?? "",
+            RefusedCommand = status.Execution?.Refusal ?? "",
             Clock = TimeProvider.System.GetUtcNow(),
             Window = window,
             Commits = commits,
@@ -119,8 +126,8 @@ internal sealed class NodeHealthCollector : IDisposable
             {
                 DiskFree = disk.AvailableFreeSpace,
                 DiskSize = disk.TotalSize,
-                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), "*.db*"),
-                LogBytes = SizeOf(Path.Combine(directory, "log"), "*"),
+                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), IsOfDatabase),
+                LogBytes = SizeOf(Path.Combine(directory, "log"), static _ => true),
             };
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -129,11 +136,16 @@ internal sealed class NodeHealthCollector : IDisposable
         }
     }
 
+    // SQLite files with their WAL, and under effects replication all files of the page store.
+    private static bool IsOfDatabase(FileInfo file) =>
+        file.Name.Contains(".db", StringComparison.Ordinal) || file.Directory?.Name == Generations.StoreDirectory;
+
     // A file may be deleted during the enumeration.
-    private static long? SizeOf(string directory, string files) =>
+    private static long? SizeOf(string directory, Func<FileInfo, bool> counts) =>
         Directory.Exists(directory)
             ? new DirectoryInfo(directory)
-                .EnumerateFiles(files, SearchOption.AllDirectories)
+                .EnumerateFiles("*", SearchOption.AllDirectories)
+                .Where(counts)
                 .Sum(static file => file.Exists ? file.Length : 0)
             : null;
 

@@ -15,6 +15,7 @@ internal sealed class ApiServices : IAsyncDisposable
     private readonly GcTrigger? _gcTrigger;
     private readonly WriteQueue _queue;
     private readonly TransactionMeter _transactions;
+    private readonly DatabaseMeter? _databaseMeter;
     private readonly ArchiveMeter? _archive;
 
     internal ApiServices(
@@ -33,6 +34,7 @@ internal sealed class ApiServices : IAsyncDisposable
         _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
         Metrics = new MetricsPage(cluster.Node.Id);
         _transactions = new TransactionMeter(cluster.Node.Id, database);
+        _databaseMeter = database.Machine is { } machine ? new DatabaseMeter(cluster.Node.Id, machine) : null;
         _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;
         Vitals = new NodeHealthCollector(cluster, Metrics, database);
         History = new MetricHistory(cluster, Vitals, timeline);
@@ -94,6 +96,7 @@ internal sealed class ApiServices : IAsyncDisposable
         History.Dispose();
         Vitals.Dispose();
         _transactions.Dispose();
+        _databaseMeter?.Dispose();
         _archive?.Dispose();
         Metrics.Dispose();
         _gcTrigger?.Dispose();

@@ -454,7 +454,7 @@ public sealed partial class GraftServer : IAsyncDisposable
     private async Task AgreeAsync(CancellationToken cancellation)
     {
         Task agreed = AgreeOnceAsync();
-        _agreeing = Database.KeepAgreedAsync(_ended.Token);
+        _agreeing = Task.WhenAll(Database.KeepAgreedAsync(_ended.Token), WarnOfOtherModeAsync(agreed));
         try
         {
             // A removed node can never reach agreement.

@@ -147,6 +147,11 @@ internal static class RouteTable
             {
                 Post = new SettingsApi(cluster, database).ChangeAsync,
             },
+            new Route("/api/v1/replication", RequiredPermission.Administrator)
+            {
+                Post = new ReplicationApi(database).ChangeAsync,
+                HasDryRun = true,
+            },
             new Route("/api/v1/users", RequiredPermission.Administrator)
             {
                 Get = accounts.ListUsersAsync,

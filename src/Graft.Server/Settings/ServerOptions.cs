@@ -265,6 +265,16 @@ public sealed class ServerOptions
     public SqlTimeZone? TimeZone { get; set; }
 
     /// <summary>
+    /// The replication mode of a new cluster. An existing cluster keeps its mode. Use
+    /// <see cref="SqliteDatabase.SwitchToEffectsAsync"/> to switch one.
+    /// </summary>
+    public ReplicationMode Replication
+    {
+        get => ExplicitReplication ?? Sqlite.SqliteOptions.DefaultReplication;
+        set => ExplicitReplication = value;
+    }
+
+    /// <summary>
     /// Creates a custom state machine to use instead of the SQLite database. Must be the same on every node. The SQL
     /// endpoints are then unavailable.
     /// </summary>
@@ -280,6 +290,9 @@ public sealed class ServerOptions
     public IDisk? Disk { get; set; }
 
     internal ArchiveSettings ArchiveSettings => new(Archive, ArchiveKeyFile, ArchiveRetention, DataDirectory);
+
+    /// <summary>The value that <see cref="Replication"/> was set to; null if it was not set.</summary>
+    internal ReplicationMode? ExplicitReplication { get; private set; }
 
     private string Uploads => Path.Combine(DataDirectory ?? Path.GetTempPath(), "uploads");
 
@@ -330,6 +343,7 @@ public sealed class ServerOptions
             Directory = Path.Combine(DataDirectory!, "sqlite"),
             Library = SqliteLibrary,
             TimeZone = TimeZone,
+            Replication = Replication,
         };
         return _foreignKeys is { } foreignKeys ? options with { ForeignKeys = foreignKeys } : options;
     }
@@ -373,6 +387,7 @@ public sealed class ServerOptions
             RequestsBytesMax >= RequestBytesMax,
             $"RequestsBytesMax ({RequestsBytesMax}) must be at least RequestBytesMax ({RequestBytesMax})."
         );
+        Require(Enum.IsDefined(Replication), $"Replication ({Replication}) must be Statements or Effects.");
         Require(HttpConnectionsMax > 0, $"HttpConnectionsMax ({HttpConnectionsMax}) must be positive.");
         Require(QueueRequestsMax > 0, $"QueueRequestsMax ({QueueRequestsMax}) must be positive.");
         Require(DrainTimeout >= TimeSpan.Zero, $"DrainTimeout ({DrainTimeout}) must not be negative.");

@@ -5,6 +5,9 @@ namespace Graft.Sqlite;
 /// <summary>Options for storing a replicated database on this node.</summary>
 public sealed record SqliteOptions
 {
+    /// <summary>The replication mode of a new database, for the library, the server and the CLI.</summary>
+    internal const ReplicationMode DefaultReplication = ReplicationMode.Statements;
+
     /// <summary>
     /// Gets the data directory, which is created if missing. The directory must be on a local disk and used only by
     /// this node. Each group has its own subdirectory.
@@ -39,7 +42,7 @@ public sealed record SqliteOptions
     /// until <c>SqliteDatabase.SwitchToEffectsAsync</c> is called. A state machine that the application wraps or drives
     /// directly ignores this option.
     /// </summary>
-    public ReplicationMode Replication { get; init; }
+    public ReplicationMode Replication { get; init; } = DefaultReplication;
 
     /// <summary>Gets the maximum number of concurrent queries. Further queries wait. Must be positive.</summary>
     public int ReadersMax { get; init; } = 16;

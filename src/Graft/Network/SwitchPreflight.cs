@@ -13,12 +13,9 @@ internal sealed class SwitchPreflight(GroupActor group, Endpoint endpoint, NodeC
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Asks every member, and then compares the members' states while writes continue.</summary>
-    /// <param name="compareTimeout">How long the members may take to compute their digests.</param>
-    /// <param name="cancellation">Cancels the check.</param>
-    /// <returns>The obstacle; null if there is none.</returns>
-    /// <exception cref="RejectedException">The comparison could not be started.</exception>
-    internal async Task<string?> FindObstacleAsync(TimeSpan compareTimeout, CancellationToken cancellation)
+    /// <summary>Asks every member whether it can apply effects and has enough disk space.</summary>
+    /// <returns>The obstacles; null if there are none.</returns>
+    internal async Task<string?> AskMembersAsync(CancellationToken cancellation)
     {
         GroupStatus status = await group.GetGroupStatusAsync();
         string?[] answers = await ContextTasks.WhenAllAsync(
@@ -28,9 +25,18 @@ internal sealed class SwitchPreflight(GroupActor group, Endpoint endpoint, NodeC
                 .Select(member => AskAsync(member.Id, member.Id == status.Node, cancellation))
         );
         string obstacles = string.Join("; ", answers.OfType<string>());
-        string? obstacle = obstacles.Length > 0 ? obstacles : await CompareAsync(compareTimeout, cancellation);
-        return obstacle is null ? null : status.WithNames(obstacle);
+        return obstacles.Length > 0 ? status.WithNames(obstacles) : null;
     }
+
+    /// <summary>Compares the members' states while writes continue.</summary>
+    /// <param name="timeout">How long the members may take to compute their digests.</param>
+    /// <param name="cancellation">Cancels the check.</param>
+    /// <returns>The obstacle; null if all states are equal.</returns>
+    /// <exception cref="RejectedException">The comparison could not be started.</exception>
+    internal async Task<string?> CompareStatesAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        await CompareAsync(timeout, cancellation) is { } obstacle
+            ? (await group.GetGroupStatusAsync()).WithNames(obstacle)
+            : null;
 
     private async Task<string?> AskAsync(NodeId member, bool isSelf, CancellationToken cancellation)
     {

@@ -264,6 +264,7 @@ internal sealed class ExecutorRunner
         }
         else
         {
+            _counters.RecordRefusal(refusal, ExecutionCrashMarker.Period);
             // Any effects entry switches the group, so a refused switch must stay out of the log.
             execution =
                 Last == default

@@ -143,6 +143,18 @@ internal sealed class NodeGauges
             "{reset}",
             "Number of times that this node has closed its executor."
         );
+        _meters.Meter.CreateObservableGauge(
+            "graft.execution.failing",
+            () => Executions(static status => status.Problem is null ? 0L : 1L),
+            "{group}",
+            "1 if this node is the leader and can't execute commands, else 0."
+        );
+        _meters.Meter.CreateObservableGauge(
+            "graft.execution.refusing",
+            () => Executions(static status => status.Refusal is null ? 0L : 1L),
+            "{group}",
+            "1 if, in the last ten minutes, this node has refused a command that had crashed it, else 0."
+        );
     }
 
     // Only groups whose state machine can replicate effects report a value.

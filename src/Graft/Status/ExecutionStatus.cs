@@ -30,4 +30,10 @@ public sealed record ExecutionStatus
 
     /// <summary>Gets the reason that this leader can't execute commands, or null if there is no such problem.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>
+    /// Gets the reason that this node has refused a command within the last ten minutes
+    /// (<see cref="GroupAlarmKind.CommandRefused"/>), or null if the node has refused none.
+    /// </summary>
+    public string? Refusal { get; init; }
 }

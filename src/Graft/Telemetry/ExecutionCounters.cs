@@ -11,6 +11,7 @@ internal sealed class ExecutionCounters(TimeProvider time)
     private volatile bool _replicatesEffects;
     private volatile int _queueLength;
     private volatile string? _problem;
+    private volatile RecordedRefusal? _refusal;
 
     internal long Timestamp => time.GetTimestamp();
 
@@ -25,6 +26,8 @@ internal sealed class ExecutionCounters(TimeProvider time)
             VoidEntries = Interlocked.Read(ref _voids),
             Resets = Interlocked.Read(ref _resets),
             Problem = _problem,
+            Refusal =
+                _refusal is { } refusal && time.GetElapsedTime(refusal.At) < refusal.Period ? refusal.Reason : null,
         };
 
     internal void CountExecution() => Interlocked.Increment(ref _executions);
@@ -40,4 +43,10 @@ internal sealed class ExecutionCounters(TimeProvider time)
 
     internal void Publish(bool replicatesEffects, int queueLength, string? problem) =>
         (_replicatesEffects, _queueLength, _problem) = (replicatesEffects, queueLength, problem);
+
+    /// <summary>Records that a command was refused, which the status then reports for the given period.</summary>
+    internal void RecordRefusal(string reason, TimeSpan period) =>
+        _refusal = new RecordedRefusal(reason, Timestamp, period);
+
+    private sealed record RecordedRefusal(string Reason, long At, TimeSpan Period);
 }

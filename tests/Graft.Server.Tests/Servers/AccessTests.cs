@@ -63,6 +63,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("POST", "/api/v1/archive/undo-plan", "{}", "......a")]
     [InlineData("POST", "/api/v1/archive/snapshots", "", "......a")]
     [InlineData("POST", "/api/v1/settings", "{}", "......a")]
+    [InlineData("POST", "/api/v1/replication", "{}", "......a")]
     [InlineData("GET", "/api/v1/users", null, "......a")]
     [InlineData("POST", "/api/v1/users", "{}", "......a")]
     [InlineData("DELETE", "/api/v1/users?name=nobody", null, "......a")]

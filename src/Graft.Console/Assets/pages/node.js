@@ -134,6 +134,7 @@ export default function node(page) {
                     ? `${status.data.store.sqlite3.version}, time zone ${status.data.store.sqlite3.time_zone}`
                     : '–',
                 ],
+                ['Replication', status.data.store.sqlite3?.replication ?? '–'],
                 ...(status.data.store.sqlite3?.drop_table_cascade
                   ? [/** @type {[string, string]} */ (['DROP TABLE', 'cascades (drop-table-cascade=on)'])]
                   : []),

@@ -1,0 +1,165 @@
+using Graft.Network;
+using Graft.Server;
+using Graft.Sqlite;
+using Graft.Tests;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests the setting <c>replication</c>, and what <c>graft doctor</c> reports about the mode.</summary>
+public sealed class ReplicationTests : IDisposable
+{
+    private const string Recommendation = "the cluster replicates statements";
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public async Task The_switch_is_explained_confirmed_repeated_and_never_undone()
+    {
+        await using GraftServer server = await StartAsync(static _ => { });
+        await RunAsync(server, 0, "command", "CREATE TABLE t(a); INSERT INTO t VALUES (1)");
+
+        await RunAsync(server, 2, "configuration", "set", "replication=pages");
+        await RunAsync(server, 2, "configuration", "set", "time-zone=UTC", "--dry-run");
+        TestTerminal planned = await RunAsync(
+            server,
+            0,
+            "configuration",
+            "set",
+            "replication=effects",
+            "--dry-run",
+            "-y"
+        );
+        TestTerminal unconfirmed = await RunAsync(server, 6, "configuration", "set", "replication=effects");
+        TestTerminal before = await RunAsync(server, 0, "configuration", "--json");
+        TestTerminal switched = await RunAsync(server, 0, "configuration", "set", "replication=effects", "--yes");
+        TestTerminal repeated = await RunAsync(server, 0, "configuration", "set", "replication=effects");
+        TestTerminal back = await RunAsync(server, 6, "configuration", "set", "replication=statements", "--yes");
+        TestTerminal after = await RunAsync(server, 0, "configuration", "--json");
+
+        Assert.EndsWith("nothing was changed\n", planned.Out, StringComparison.Ordinal);
+        foreach (string cost in (string[])["writes pause", "free disk space", "can't be undone"])
+        {
+            Assert.All([planned.Out, unconfirmed.Talk, switched.Talk], text =>
+                Assert.Contains(cost, text, StringComparison.Ordinal)
+            );
+        }
+
+        Assert.Contains("\"Replication\":\"statements\"", before.Out, StringComparison.Ordinal);
+        Assert.Equal("replication: effects (before: statements)\n", switched.Out);
+        Assert.Equal("replication: effects (unchanged)\n", repeated.Out);
+        Assert.Contains("restore the backup there", back.Talk, StringComparison.Ordinal);
+        Assert.Contains("\"Replication\":\"effects\"", after.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_leader_that_reports_no_mode_gets_no_request()
+    {
+        await using GraftServer server = await StartAsync(static options =>
+            options.StateMachine = static () => new TestMachine()
+        );
+
+        TestTerminal refused = await RunAsync(server, 6, "configuration", "set", "replication=effects", "--yes");
+
+        Assert.Contains("all members must run Graft 0.3.0", refused.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_unknown_mode_in_the_environment_is_a_usage_error()
+    {
+        var terminal = new TestTerminal { Variables = { ["GRAFT_REPLICATION"] = "pages" } };
+
+        await terminal.ExpectAsync(2, "start", "127.0.0.1:0", "--data", _directory.FullName);
+
+        Assert.Contains("GRAFT_REPLICATION: expected statements or effects", terminal.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Doctor_recommends_the_switch_only_if_every_member_can_switch()
+    {
+        var ready = new NodeVitals { ReplicatesEffects = false, DropTableCascade = false };
+
+        Assert.Contains(Recommendation, $"{Check(ready, ready, new() { IsWitness = true })}", StringComparison.Ordinal);
+        Assert.All(
+            [
+                new NodeVitals(),
+                ready with
+                {
+                    DropTableCascade = null,
+                },
+                ready with
+                {
+                    ReplicatesEffects = true,
+                },
+                ready with
+                {
+                    Program = "gitea",
+                },
+            ],
+            other => Assert.Equal(0, Check(ready, other).Count(CheckLevel.Ok))
+        );
+    }
+
+    [Fact]
+    public void Doctor_reports_damage_once_and_executor_faults_per_node()
+    {
+        var damaged = new NodeVitals { ReplicatesEffects = true, Damage = "page 7 is never used" };
+
+        Checks checks = Check(
+            damaged with
+            {
+                ExecutorProblem = "no threads",
+            },
+            damaged with
+            {
+                RefusedCommand = "two crashes",
+            }
+        );
+
+        Assert.Equal(3, checks.Count(CheckLevel.Fail));
+        Assert.All(
+            ["page 7 is never used", "n0 can't execute writes", "no threads", "n1 refuses a write", "two crashes"],
+            text => Assert.Contains(text, $"{checks}", StringComparison.Ordinal)
+        );
+    }
+
+    // The reports pass through the wire format, as they do in the command.
+    private static Checks Check(params NodeVitals[] nodes)
+    {
+        var checks = new Checks();
+        ReplicationChecks.Add(
+            checks,
+            [
+                .. nodes.Select(
+                    static (vitals, i) =>
+                        ($"n{i}", new NodeReport(NodeVitals.TryRead(vitals.Encode())!, default, default))
+                ),
+            ],
+            ""
+        );
+        return checks;
+    }
+
+    private static Task<TestTerminal> RunAsync(GraftServer server, int code, params string[] typed) =>
+        new TestTerminal().ExpectAsync(code, [.. typed, "-c", $"{server.Address}"]);
+
+    private Task<GraftServer> StartAsync(Action<ServerOptions> configure)
+    {
+        var options = new ServerOptions
+        {
+            DataDirectory = _directory.FullName,
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = true,
+            Replication = ReplicationMode.Statements,
+            ConfigureNode = static node =>
+                (node.SegmentBytes, node.LogCacheBytes, node.ElectionTimeout) = (
+                    5 << 20,
+                    9 << 20,
+                    TimeSpan.FromMilliseconds(50)
+                ),
+        };
+        configure(options);
+        return GraftServer.StartAsync(options, TestContext.Current.CancellationToken);
+    }
+}
