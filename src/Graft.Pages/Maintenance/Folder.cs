@@ -16,9 +16,14 @@ internal sealed class Folder(StoreParts parts)
     private const int RunBytes = 256 << 10;
     private const long WritebackBytes = 4 << 20;
 
+    // An abandoned fold fills the disk for a moment, so it isn't repeated at every periodic check.
+    private const int ChecksSkippedWhenFull = 30;
+
     private byte[]? _run;
+    private int _checksToSkip;
 
     /// <summary>Folds all segments that are durable and that no pin needs, if that frees enough.</summary>
+    /// <param name="footprintMin">The least amount worth folding; zero if space is needed now.</param>
     internal void Run(long footprintMin)
     {
         long oldest = Math.Min(parts.Flusher.Version, parts.Versions.FindOldest());
@@ -37,24 +42,60 @@ internal sealed class Folder(StoreParts parts)
             footprint += segments[count++].Footprint;
         }
 
-        if (count > 0 && footprint >= footprintMin)
+        if (count == 0 || footprint < footprintMin || (footprintMin > 0 && _checksToSkip-- > 0))
         {
-            Fold(segments[..count]);
+            return;
         }
+
+        _checksToSkip =
+            TryFold(segments[..count]) || (count > 1 && TryFoldEach(segments[..count])) ? 0 : ChecksSkippedWhenFull;
     }
 
-    private void Fold(ReadOnlySpan<Segment> segments)
+    // A base file may grow by as much as the folded segments, so a nearly full disk must get each one back in turn.
+    private bool TryFoldEach(ReadOnlySpan<Segment> segments)
+    {
+        while (!segments.IsEmpty && TryFold(segments[..1]))
+        {
+            segments = segments[1..];
+        }
+
+        return segments.IsEmpty;
+    }
+
+    // Returns false if the base files need more space than the disk has.
+    private bool TryFold(ReadOnlySpan<Segment> segments)
     {
         StoreState state = segments[^1].LastState;
         Dictionary<ulong, List<(uint Page, ulong Link)>> changes = CollectChanges(segments, state);
-        foreach (FileState file in state.Files)
+        List<(Generation Generation, long Length)> begun = [];
+        try
         {
-            if (parts.Generations.Find(file.Generation) is { } generation && !IsFolded(generation, file, changes))
+            foreach (FileState file in state.Files)
             {
-                FoldFile(generation, file, CollectionsMarshal.AsSpan(changes[file.Generation]), segments);
+                if (parts.Generations.Find(file.Generation) is { } generation && !IsFolded(generation, file, changes))
+                {
+                    begun.Add((generation, generation.Pages.Length));
+                    FoldFile(generation, file, CollectionsMarshal.AsSpan(changes[file.Generation]), segments);
+                }
             }
         }
+        catch (DiskException failure) when (StoreDirectory.IsFull(failure))
+        {
+            // The journal still holds the added pages, and the log needs the space for the writes that free more.
+            foreach ((Generation generation, long length) in begun)
+            {
+                generation.Pages.SetLength(Math.Min(length, generation.Pages.Length));
+            }
 
+            return false;
+        }
+
+        DeleteSegments(segments);
+        return true;
+    }
+
+    private void DeleteSegments(ReadOnlySpan<Segment> segments)
+    {
         parts.Flusher.StartAt(segments[^1].Number + 1);
         parts.Index.RemoveOldest(segments.Length);
         foreach (Segment segment in segments)

@@ -63,7 +63,7 @@ internal sealed class StoreMaintenance : IDisposable
     }
 
     /// <summary>
-    /// Folds as much as possible on the calling thread. Does nothing if that needs unavailable space.
+    /// Folds as much as possible on the calling thread, and stops at a segment that needs unavailable space.
     /// </summary>
     internal void FoldNow() => TryFold(0);
 

@@ -223,6 +223,48 @@ public sealed class PageStoreTests
     }
 
     [Fact]
+    public void A_journal_that_is_larger_than_the_free_space_is_folded_in_steps()
+    {
+        using PageStore store = OpenWithPages(0, Small with { FoldBytes = long.MaxValue });
+        for (int commits = 0; commits < 20; commits++)
+        {
+            AppendPages(store, 5);
+        }
+
+        _disk.QuotaBytes = _disk.UsedBytes + (20 * PageSize);
+
+        store.Fold();
+
+        Assert.InRange(store.Sizes.JournalBytes, 0, PageSize);
+        _disk.Crash(CrashMode.LoseAll);
+        using var reopened = PageStore.Open(_disk, "pages", Small);
+        using PagePin pin = reopened.Pin(PinKind.Protected);
+        Assert.All(Enumerable.Range(1, 100), page => Assert.Equal(page, FirstByte(pin, (uint)page)));
+    }
+
+    [Fact]
+    public void A_fold_that_does_not_fit_returns_its_space_and_is_repeated_after_a_pause()
+    {
+        using PageStore store = OpenWithPages(0);
+        PagePin snapshot = store.Pin(PinKind.Protected);
+        AppendPages(store, 1000);
+        snapshot.Dispose();
+        long used = _disk.UsedBytes;
+        _disk.QuotaBytes = used + (700 * PageSize);
+
+        store.BeginFlush();
+
+        Assert.Equal(used, _disk.UsedBytes);
+        long calls = _disk.CallCount;
+        store.BeginFlush();
+        Assert.Equal(calls, _disk.CallCount);
+        _disk.QuotaBytes = long.MaxValue;
+        CommitMany(store, 40);
+        Assert.InRange(store.Sizes.JournalBytes, 0, 100 * PageSize);
+        Assert.True(store.Scrub(long.MaxValue));
+    }
+
+    [Fact]
     public void A_newer_format_is_refused_and_left_untouched()
     {
         OpenWithPages(1).Dispose();
@@ -314,6 +356,19 @@ public sealed class PageStoreTests
             store.File(0).Modify(1).Fill((byte)value);
             store.Commit(new LogIndex(2), [], []);
         }
+    }
+
+    // Fills each new page with its number.
+    private static void AppendPages(PageStore store, int count)
+    {
+        IPageFile file = store.File(0);
+        for (int added = 0; added < count; added++)
+        {
+            file.SetPageCount(file.PageCount + 1);
+            file.Modify(file.PageCount).Fill((byte)(file.PageCount % 256));
+        }
+
+        store.Commit(new LogIndex(2), [], []);
     }
 
     private static int FirstByte(PagePin pin, uint page)
