@@ -236,7 +236,8 @@ public sealed class FileDisk : IDisk
             }
         }
 
-        using SafeFileHandle handle = OpenHandle(path, SystemOpen.Directory, DiskException.FlushOperation, directory);
+        // Not reported as a failed fsync, after which callers discard their state: too many open files lose no data.
+        using SafeFileHandle handle = OpenHandle(path, SystemOpen.Directory, "open", directory);
         SystemResult flushed;
         do
         {

@@ -9,6 +9,7 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
     internal const int EIO = 5;
     internal const int EACCES = 13;
     internal const int EINVAL = 22;
+    internal const int EMFILE = 24;
     internal const int ENOSPC = 28;
     internal const int EROFS = 30;
 

@@ -104,6 +104,18 @@ public sealed partial class FileDiskTests : IDisposable
     }
 
     [Fact]
+    public void A_directory_that_cannot_be_opened_is_not_a_failed_fsync()
+    {
+        _disk.CreateDirectory("d");
+        _calls.Fail("Open", FaultyCalls.EMFILE);
+
+        DiskException failure = Assert.Throws<DiskException>(() => _disk.FlushDirectory("d"));
+
+        Assert.False(failure.IsFlush);
+        _disk.FlushDirectory("d");
+    }
+
+    [Fact]
     public void Created_files_are_private_to_their_owner()
     {
         if (OperatingSystem.IsWindows())
