@@ -2,11 +2,14 @@ using Graft.Storage;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>A disk wrapper that invokes a callback before each rename.</summary>
+/// <summary>A disk wrapper that invokes a callback before each rename, and can wrap the opened files.</summary>
 internal sealed class WatchedDisk(IDisk disk) : IDisk
 {
     /// <summary>Called with the file's old path.</summary>
     internal Action<string>? BeforeRename { get; set; }
+
+    /// <summary>Returns the file to use in place of an opened file.</summary>
+    internal Func<IDiskFile, IDiskFile> WrapFile { get; init; } = static file => file;
 
     public void CreateDirectory(string directory) => disk.CreateDirectory(directory);
 
@@ -16,7 +19,7 @@ internal sealed class WatchedDisk(IDisk disk) : IDisk
 
     public bool FileExists(string file) => disk.FileExists(file);
 
-    public IDiskFile Open(string file, DiskAccess access) => disk.Open(file, access);
+    public IDiskFile Open(string file, DiskAccess access) => WrapFile(disk.Open(file, access));
 
     public void Rename(string file, string newPath)
     {

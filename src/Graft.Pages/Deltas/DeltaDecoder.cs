@@ -3,6 +3,12 @@ namespace Graft.Pages;
 /// <summary>Applies the pieces that a <see cref="DeltaEncoder"/> has produced. The input is untrusted.</summary>
 internal static class DeltaDecoder
 {
+    /// <summary>
+    /// The most pages that a piece may add: 64 GiB of 4 KiB pages. Each added page costs time and memory before the
+    /// checksum can be verified, and a six-byte piece could otherwise add four billion.
+    /// </summary>
+    internal const uint AddedPagesMax = 1 << 24;
+
     /// <inheritdoc cref="DeltaHeader.Read"/>
     internal static DeltaHeader ReadHeader(ReadOnlySpan<byte> piece) => DeltaHeader.Read(piece);
 
@@ -17,6 +23,14 @@ internal static class DeltaDecoder
         if (header.PageSize != file.PageSize)
         {
             throw new DeltaException($"The delta has pages of {header.PageSize} bytes, the file of {file.PageSize}.");
+        }
+
+        if ((long)header.PageCount - file.PageCount > AddedPagesMax)
+        {
+            throw new DeltaException(
+                $"The delta extends the file from {file.PageCount} to {header.PageCount} pages, but one transaction "
+                    + $"may add at most {AddedPagesMax}."
+            );
         }
 
         Validate(new RangeReader(piece, header));

@@ -43,7 +43,7 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
     }
 
     /// <summary>Reads a copy, and returns its hash.</summary>
-    /// <exception cref="InvalidDataException">The scratch file returned other bytes than were written.</exception>
+    /// <exception cref="IOException">The scratch file returned other bytes than were written.</exception>
     internal ulong Read(uint page, PageCopy copy, Span<byte> destination)
     {
         if (copy.Slot >= 0)
@@ -55,7 +55,7 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
         _file!.Read(destination, (long)~copy.Slot * pageSize);
         return PageHash.Of(page, destination) == copy.Hash
             ? copy.Hash
-            : throw new InvalidDataException($"Page {page} is corrupt in a scratch file. Check this node's disk.");
+            : throw new IOException($"Page {page} is corrupt in a scratch file. Check this node's disk.");
     }
 
     /// <summary>Frees a copy. The scratch file is deleted with its last copy.</summary>

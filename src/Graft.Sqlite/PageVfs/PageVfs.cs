@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A VFS that serves a <see cref="DatabaseView"/> at <see cref="Path"/>, with private rollback journals and no WAL. All
-/// other files, such as those of sorts and of <c>VACUUM INTO</c>, go to the underlying VFS.
+/// A VFS that serves a <see cref="DatabaseView"/> at <see cref="Path"/>, with private rollback and statement journals
+/// and no WAL. All other files, such as those of sorts and of <c>VACUUM INTO</c>, go to the underlying VFS.
 /// </summary>
 /// <remarks>Use all connections to the view from one thread at a time.</remarks>
 internal sealed unsafe class PageVfs : IVfs
@@ -16,6 +16,7 @@ internal sealed unsafe class PageVfs : IVfs
     internal const string Path = "/graft-pages/main.db";
 
     private const int MainJournal = 0x800;
+    private const int StatementJournal = 0x2000;
 
     private readonly ConnectionFactory _files;
     private readonly VfsTable* _under;
@@ -87,18 +88,18 @@ internal sealed unsafe class PageVfs : IVfs
         try
         {
             PageVfs vfs = Of(table);
-            if (!IsOwn(path))
+            if (!IsOwn(path) && (flags & StatementJournal) == 0)
             {
                 return vfs._under->Open(vfs._under, path, file, flags, flagsOut);
             }
 
             file->Methods = null;
-            if ((flags & (SqliteVfs.MainDatabase | MainJournal)) == 0)
+            if ((flags & (SqliteVfs.MainDatabase | MainJournal | StatementJournal)) == 0)
             {
                 return ResultCode.CannotOpen;
             }
 
-            ManagedFileMethods.Open(file, (flags & MainJournal) == 0 ? vfs._view : vfs.OpenJournal());
+            ManagedFileMethods.Open(file, (flags & SqliteVfs.MainDatabase) != 0 ? vfs._view : vfs.OpenJournal());
             if (flagsOut != null)
             {
                 *flagsOut = flags;

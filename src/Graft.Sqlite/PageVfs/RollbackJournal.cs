@@ -1,13 +1,12 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A private rollback journal, which serves only <c>ROLLBACK</c> and savepoints and never has to survive a crash.
-/// SQLite's own in-memory journal has no memory limit.
+/// A private rollback journal or statement journal, which serves only <c>ROLLBACK</c> and savepoints and never has to
+/// survive a crash. SQLite's own in-memory journal has no memory limit.
 /// </summary>
 internal sealed class RollbackJournal(PageScratch scratch, int memoryBytesMax) : IManagedFile, IDisposable
 {
-    private readonly ScratchBytes _storage = scratch.CreateJournal(memoryBytesMax);
-    private bool _hasSpilled;
+    private readonly JournalBlocks _storage = new(scratch.CreateJournal(memoryBytesMax), memoryBytesMax);
 
     public long Length { get; private set; }
 
@@ -30,7 +29,6 @@ internal sealed class RollbackJournal(PageScratch scratch, int memoryBytesMax) :
 
     public int Write(ReadOnlySpan<byte> bytes, long offset)
     {
-        _hasSpilled |= offset + bytes.Length > memoryBytesMax;
         int code = _storage.Write(bytes, offset);
         Length = code == ResultCode.Ok ? Math.Max(Length, offset + bytes.Length) : Length;
         return code;
@@ -39,9 +37,8 @@ internal sealed class RollbackJournal(PageScratch scratch, int memoryBytesMax) :
     public int Truncate(long length)
     {
         Length = Math.Min(Length, length);
-        if (Length == 0 && _hasSpilled)
+        if (Length == 0 && _storage.HasSpilled)
         {
-            _hasSpilled = false;
             _storage.Dispose();
         }
 

@@ -30,7 +30,7 @@ public sealed class DeltaTests
     [InlineData(512)]
     [InlineData(4096)]
     [InlineData(65536)]
-    public void Changes_and_replacements_survive_being_cut_into_pieces_of_any_size(int pageSize)
+    public void Changes_survive_being_cut_into_pieces_of_any_size(int pageSize)
     {
         var encoder = new DeltaEncoder(pageSize);
         for (int seed = 0; seed < Math.Max(2, TestTier.Size(40, 4000) * 512 / pageSize); seed++)
@@ -41,26 +41,36 @@ public sealed class DeltaTests
             using PageOverlay overlay = OverlayOn(replica.Copy());
             RandomEdits.Apply(random, 30, overlay);
             int pieceBytes = DeltaEncoder.PieceBytesMin + (int)random.NextBelow(4 * (ulong)pageSize);
-            var empty = new ArrayPageFile(pageSize);
 
             encoder.Encode(overlay, pieceBytes).ApplyTo(replica);
-            encoder.Encode(new Replacement(overlay), pieceBytes).ApplyTo(empty);
 
             ArrayPageFile.AssertEqual(overlay, replica);
-            ArrayPageFile.AssertEqual(overlay, empty);
         }
     }
 
     [Fact]
-    public void A_replacement_omits_zeros()
+    public void A_delta_omits_the_zeros_of_added_pages()
     {
-        var file = new ArrayPageFile();
-        file.SetPageCount(100);
-        file.Modify(50)[2000] = 1;
+        using PageOverlay overlay = OverlayOn(new ArrayPageFile());
+        overlay.SetPageCount(100);
+        overlay.Modify(50)[2000] = 1;
 
-        byte[] piece = Assert.Single(new DeltaEncoder(4096).Encode(new Replacement(file), 1024));
+        byte[] piece = Assert.Single(new DeltaEncoder(4096).Encode(overlay, 1024));
 
         Assert.Equal(20, piece.Length);
+    }
+
+    [Fact]
+    public void A_piece_that_adds_too_many_pages_is_refused_before_the_file_grows()
+    {
+        using PageOverlay file = OverlayOn(new ArrayPageFile(512));
+        file.SetPageCount(1);
+
+        Assert.Throws<DeltaException>(() => DeltaDecoder.Apply(Convert.FromHexString("010902000001"), file));
+
+        Assert.Equal(1u, file.PageCount);
+        DeltaDecoder.Apply(Convert.FromHexString("010901000001"), file);
+        Assert.Equal(1 + DeltaDecoder.AddedPagesMax, file.PageCount);
     }
 
     [Fact]
@@ -96,10 +106,10 @@ public sealed class DeltaTests
     [Fact]
     public void A_missing_part_or_a_different_base_fails_the_final_piece()
     {
-        var file = new ArrayPageFile(512);
-        file.SetPageCount(2);
-        file.Modify(1).Fill(1);
-        List<byte[]> pieces = new DeltaEncoder(512).Encode(new Replacement(file), 128);
+        using PageOverlay overlay = OverlayOn(new ArrayPageFile(512));
+        overlay.SetPageCount(2);
+        overlay.Modify(1).Fill(1);
+        List<byte[]> pieces = new DeltaEncoder(512).Encode(overlay, 128);
         var different = new ArrayPageFile(512);
         different.SetPageCount(2);
         different.Modify(2)[7] = 1;
@@ -168,7 +178,7 @@ public sealed class DeltaTests
     private static PageOverlay OverlayOn(IPageSource source) =>
         new(source, static () => throw new InvalidOperationException("Nothing may spill."), long.MaxValue);
 
-    /// <summary>A replacement with a bug: it reports only the first page as changed.</summary>
+    /// <summary>Changes to an empty file, with a bug: only the first page is reported as changed.</summary>
     private sealed class OnlyFirstPage(IPageSource file) : IPageChanges
     {
         public IPageSource Before { get; } = new EmptyFile(file.PageSize);

@@ -39,14 +39,14 @@ public sealed class PageOverlayTests : IDisposable
     }
 
     [Fact]
-    public void A_flipped_bit_in_the_scratch_file_is_detected()
+    public void A_flipped_bit_in_the_scratch_file_is_an_IO_error()
     {
         using var overlay = new PageOverlay(new ArrayPageFile(PageSize), _scratch.Create, memoryBytesMax: 0);
         Fill(overlay, 1, 7);
 
         _scratch.Bytes[100] ^= 1;
 
-        Assert.Throws<InvalidDataException>(() => overlay.Read(1, new byte[PageSize]));
+        Assert.Throws<IOException>(() => overlay.Read(1, new byte[PageSize]));
     }
 
     [Fact]

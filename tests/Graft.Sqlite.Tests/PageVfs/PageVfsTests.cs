@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Pages;
+using Graft.Storage;
 using Graft.Testing;
 using Graft.Tests.Support;
 
@@ -202,7 +203,13 @@ public sealed class PageVfsTests
         var replica = new ArrayPageFile();
         using (var file = NormalizedFile.Open(database.Files, path))
         {
-            new DeltaEncoder(file.PageSize).Encode(new Replacement(file), 1024).ApplyTo(replica);
+            replica.SetPageCount(file.PageCount);
+            for (uint page = 1; page <= file.PageCount; page++)
+            {
+                file.Read(page, replica.Modify(page));
+            }
+
+            Assert.Equal(replica.Checksum, file.Checksum);
         }
 
         using var pages = new ReaderPages(database.Files);
@@ -241,6 +248,53 @@ public sealed class PageVfsTests
         database.Session.RollBack();
 
         ArrayPageFile.AssertEqual(database.Committed, database.Overlay);
+    }
+
+    [Theory]
+    [InlineData("SAVEPOINT s", "ROLLBACK")]
+    [InlineData("UPDATE t SET b=printf('%.4000c', 'y'); SAVEPOINT s", "ROLLBACK TO s")]
+    public void A_flipped_bit_in_a_spilled_journal_fails_the_rollback(string before, string rollback)
+    {
+        bool flips = false;
+        var disk = new WatchedDisk(new MemoryDisk()) { WrapFile = file => new BitFlippingFile(file, () => flips) };
+        using var database = new PagedDatabase(otherFiles: disk);
+        database.Commit($"CREATE TABLE t(a, b); {Insert(2200, 4000)}");
+        SqliteConnection connection = database.Session.Connection;
+        connection.Execute($"PRAGMA cache_size=10; BEGIN; {before}; UPDATE t SET b=zeroblob(4000)");
+        flips = true;
+
+        // SQLite doesn't report every error of a rollback, so the executor asks the VFS.
+        _ = Record.Exception(() => connection.Execute(rollback));
+
+        Assert.Throws<SqliteException>(database.Session.ThrowIfFileFailed);
+    }
+
+    [Fact]
+    public void A_spilled_journal_returns_the_newest_bytes_after_overwrites_and_reuse()
+    {
+        using var database = new PagedDatabase();
+        var scratch = new PageScratch(database.Files, new TemporaryBudget(1 << 20, space: null));
+        using var journal = new RollbackJournal(scratch, ScratchBytes.ChunkBytes);
+        var random = new SeededRandom(1);
+        byte[] model = new byte[5 * ScratchBytes.ChunkBytes];
+        byte[] read = new byte[20_000];
+        for (int round = 0; round < 200; round++)
+        {
+            if (round % 50 == 0)
+            {
+                journal.Truncate(0);
+                Assert.Equal(ResultCode.Ok, journal.Write(model, 0));
+            }
+
+            int offset = random.Next(0, model.Length - read.Length);
+            Span<byte> written = model.AsSpan(offset, random.Next(1, read.Length));
+            written.Fill((byte)round);
+            Assert.Equal(ResultCode.Ok, journal.Write(written, offset));
+
+            offset = random.Next(0, model.Length - read.Length);
+            Assert.Equal(ResultCode.Ok, journal.Read(read, offset));
+            Assert.True(model.AsSpan(offset, read.Length).SequenceEqual(read), $"Round {round}");
+        }
     }
 
     [Fact]

@@ -14,10 +14,16 @@ internal sealed class PagedDatabase : IDisposable
     /// <param name="memoryBytes">The overlay's memory limit.</param>
     /// <param name="scratchBytes">The budget for scratch files.</param>
     /// <param name="isOnDisk">Whether other files are on the real disk.</param>
-    internal PagedDatabase(long memoryBytes = 1 << 30, long scratchBytes = 1 << 30, bool isOnDisk = false)
+    /// <param name="otherFiles">The disk for other files, unless they are on the real disk.</param>
+    internal PagedDatabase(
+        long memoryBytes = 1 << 30,
+        long scratchBytes = 1 << 30,
+        bool isOnDisk = false,
+        IDisk? otherFiles = null
+    )
     {
         var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest);
-        IVfs? disk = isOnDisk ? null : new DiskVfs(engine.Library, new MemoryDisk(), new VirtualTime());
+        IVfs? disk = isOnDisk ? null : new DiskVfs(engine.Library, otherFiles ?? new MemoryDisk(), new VirtualTime());
         Files = new ConnectionFactory(engine, Directory, disk);
         _scratch = new PageScratch(Files, new TemporaryBudget(scratchBytes, space: null));
         Overlay = new PageOverlay(Committed, _scratch.Create, memoryBytes);
