@@ -12,7 +12,7 @@ public sealed partial class SqliteDatabase
     /// Does nothing if the database already replicates effects.
     /// </summary>
     /// <remarks>
-    /// Every member except witnesses must be reachable, have the same data, and have free disk space for three more
+    /// Every member must be reachable. All but witnesses must have the same data, and free disk space for three more
     /// copies of the database. The leader then sends its copy through the log. Writes wait for that transfer, roughly
     /// 20 seconds per gigabyte, and reads continue. Open interactive transactions fail and must be retried.
     /// </remarks>

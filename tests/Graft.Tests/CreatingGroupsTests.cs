@@ -230,6 +230,7 @@ public sealed class CreatingGroupsTests
                 await world.StopAsync("c");
             }
 
+            world.Disks["a"].Open(ExecutionCrashMarker.PathOf(Second), DiskAccess.Create).Dispose();
             await world.Nodes["b"].DeleteGroupAsync(Second, default, CancellationToken.None);
 
             // Deleting is idempotent.
@@ -253,6 +254,7 @@ public sealed class CreatingGroupsTests
             );
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
             Assert.Equal("1:z", await MemoryCluster.WriteAsync(world.Nodes["c"], "z"));
+            Assert.False(world.Disks["a"].FileExists(ExecutionCrashMarker.PathOf(Second)));
             foreach (string name in names)
             {
                 await world.StopAsync(name);

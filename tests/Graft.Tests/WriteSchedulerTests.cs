@@ -1,4 +1,5 @@
 using Graft.Network;
+using Graft.Tests.Pipeline;
 
 namespace Graft.Tests;
 
@@ -71,6 +72,28 @@ public sealed class WriteSchedulerTests
             );
 
             Assert.Equal((RejectReason.TooLarge, 0), (refused.Reason, turns.Entered));
+        });
+
+    [Fact]
+    public void A_turn_lasts_until_an_execution_that_outlives_its_call_is_applied() =>
+        ToyCluster.Play(async cluster =>
+        {
+            var turns = new OneTurn();
+            var scheduler = new WriteScheduler(turns);
+
+            await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
+                await scheduler.WriteAsync(
+                    cluster.Actor(),
+                    TestCluster.Encode("slow 1000"),
+                    ToyCluster.Within(100),
+                    caller: null,
+                    hops: 0,
+                    CancellationToken.None
+                )
+            );
+
+            await cluster.UntilAsync(() => turns.Left == 1);
+            await cluster.AssertStateAsync("slow 1000");
         });
 
     private sealed class OneTurn : IWriteTurns

@@ -49,6 +49,9 @@ internal sealed class EffectsAppender(
         _unapplied.Count < UnappliedEntriesMax
         && _unappliedBytes < Math.Min(UnappliedBytesMax, settings.QueuedBytesMax);
 
+    /// <summary>The session time of the last <see cref="AppendKeepAlive"/> since <see cref="Restart"/>.</summary>
+    internal long KeepAliveTicks { get; private set; }
+
     internal bool HasRoomForPart => _unapplied.Count < UnappliedPartsMax;
 
     internal bool IsBatchFull => _sizes.Count >= BatchEntriesMax || _batchBytes >= BatchBytesMax;
@@ -213,8 +216,11 @@ internal sealed class EffectsAppender(
         return true;
     }
 
-    /// <summary>Makes all nodes discard their staged parts, by appending a keep-alive for no session.</summary>
-    internal void AbortTransfer(long wallTicks, long sessionTicks, Instant now)
+    /// <summary>Continues from the applied state. Call when all appended entries have been applied.</summary>
+    internal void Restart() => KeepAliveTicks = 0;
+
+    /// <summary>Appends a keep-alive for no session. The batch must be empty.</summary>
+    internal void AppendKeepAlive(long wallTicks, long sessionTicks, Instant now)
     {
         int size = EntryEnvelope.SizeOf(WriteForm.KeepAlive, hasSession: false, command: 0);
         if (Propose([size], now) is { } entry)
@@ -223,6 +229,7 @@ internal sealed class EffectsAppender(
             Memory<byte> payload = block.Take(size);
             new EntryEnvelope(WriteForm.KeepAlive, wallTicks, 0, 0, 0, 0, sessionTicks).Write([], payload.Span);
             AppendAlone(entry, payload, block);
+            KeepAliveTicks = sessionTicks;
         }
     }
 

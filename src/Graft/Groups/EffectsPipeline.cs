@@ -23,6 +23,9 @@ internal sealed class EffectsPipeline
     // How long a finished execution waits for later ones, so that they share a turn and a batch.
     private static readonly TimeSpan CollectDelay = TimeSpan.FromMilliseconds(1);
 
+    // The queue is stalled once its oldest write has waited this long.
+    private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(1);
+
     private readonly RaftCore _core;
     private readonly SeededRandom _random;
     private readonly ApplyPipeline _apply;
@@ -109,6 +112,9 @@ internal sealed class EffectsPipeline
     /// <summary>The status as of the last turn. Thread-safe.</summary>
     internal ExecutionStatus Status => _counters.Status;
 
+    /// <summary>The number of jobs that wait for the executor.</summary>
+    internal int JobsQueued => _executor.Runner?.JobsQueued ?? 0;
+
     internal bool IsActive => _phase != Phase.Inactive;
 
     internal Instant NextDeadline => Instant.Earlier(_collectAt, _executor.NextDeadline);
@@ -153,6 +159,7 @@ internal sealed class EffectsPipeline
             return _appended.Voided.Count == 0 ? returned : [.. _appended.TakeVoided(), .. returned];
         }
 
+        FollowStall(now);
         (ExecutionId expected, long heldBytes) = _appender.Settle(_apply.Applied);
         _executor.Runner?.Release(heldBytes);
         if (
@@ -164,6 +171,16 @@ internal sealed class EffectsPipeline
         }
 
         return returned;
+    }
+
+    // Keep-alives and retries time out in a stalled queue. If that time counted, a long execution would expire every
+    // session, including the one that holds the execution's result.
+    private void FollowStall(Instant now)
+    {
+        QueuedWrite? oldest = _queue.FirstDispatched ?? _queue.FirstWaiting;
+        bool isStalled =
+            oldest is not null && _apply.Sessions.HoldAt(oldest.Envelope.SessionTicks + StallTime.Ticks, now);
+        _deferral.HasLongWrite = oldest?.Job is { } job && (isStalled || job.PartsAppended > 0);
     }
 
     /// <summary>Stamps writes and adds them to the queue. The pipeline must be active.</summary>
@@ -233,8 +250,13 @@ internal sealed class EffectsPipeline
     internal Instant Expire(Instant now)
     {
         int before = _queue.Count;
-        Instant next = _deadlines.Expire(now);
-        _hasWorkForNextTurn |= _queue.Count < before;
+        Instant next = _deadlines.Expire(now, isDraining: _phase == Phase.Draining);
+        if (_queue.Count < before)
+        {
+            _hasWorkForNextTurn = true;
+            _executor.Runner?.RemoveWithdrawn();
+        }
+
         return next;
     }
 
@@ -248,6 +270,7 @@ internal sealed class EffectsPipeline
         _appender.Settle(new LogIndex(ulong.MaxValue));
         PendingWrite[] writes = _queue.TakeAll();
         (_phase, _collectAt) = (Phase.Inactive, Instant.Never);
+        _deferral.HasLongWrite = false;
         _window.SetExecutionEndingSoon(false);
         Publish();
         return writes;
@@ -310,7 +333,8 @@ internal sealed class EffectsPipeline
 
         if (_apply.IsStaging)
         {
-            _appender.AbortTransfer(_deferral.TimeForEntries(now), _apply.Sessions.NowLeading(now), now);
+            // Any command entry makes all nodes discard their staged parts.
+            _appender.AppendKeepAlive(_deferral.TimeForEntries(now), _apply.Sessions.NowLeading(now), now);
             return false;
         }
 
@@ -329,6 +353,7 @@ internal sealed class EffectsPipeline
         }
 
         _dispatcher.Restart();
+        _appender.Restart();
         _phase = Phase.Running;
         return true;
     }
@@ -374,6 +399,11 @@ internal sealed class EffectsPipeline
 
     private Progress Append(QueuedWrite next, ExecutionJob job, Instant now)
     {
+        if (!TryLogSessionClock(next, job, now))
+        {
+            return Progress.Reset;
+        }
+
         switch (job.State)
         {
             case JobState.Executed:
@@ -397,6 +427,32 @@ internal sealed class EffectsPipeline
             default:
                 return Progress.Wait;
         }
+    }
+
+    // A write that outlives its call gets a number that is valid only near the write's session time. The next leader
+    // continues from the last session time in the log, which is arbitrarily old if no client uses sessions.
+    private bool TryLogSessionClock(QueuedWrite next, ExecutionJob job, Instant now)
+    {
+        EntryEnvelope envelope = next.Envelope;
+        long logged = Math.Max(_apply.Sessions.Applied, _appender.KeepAliveTicks);
+        if (
+            envelope.SessionTicks - logged <= QueueDeadlines.ClockLagMax.Ticks
+            || job.PartsAppended > 0
+            || job.NeedsIndex
+            || !_apply.ReplicatesEffects
+            || _log.LacksSpace
+        )
+        {
+            return true;
+        }
+
+        if (!_appender.TryFlush(now))
+        {
+            return false;
+        }
+
+        _appender.AppendKeepAlive(envelope.WallTicks, envelope.SessionTicks, now);
+        return true;
     }
 
     private Progress AppendExecuted(QueuedWrite next, ExecutionJob job, Instant now)

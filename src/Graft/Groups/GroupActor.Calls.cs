@@ -64,7 +64,10 @@ internal sealed partial class GroupActor
         );
 
     /// <inheritdoc cref="IExecutingStateMachine.WhyNotSwitch"/>
-    internal string? WhyNotSwitch => View.Halted is null ? _apply.WhyNotSwitch : "has stopped applying entries";
+    internal string? WhyNotSwitch =>
+        View.IsWitness ? null
+        : View.Halted is null ? _apply.WhyNotSwitch
+        : "has stopped applying entries";
 
     /// <inheritdoc cref="StateComparison.Evaluate"/>
     internal Task<DigestVerdict> EvaluateComparisonAsync(LogIndex entry) =>

@@ -9,6 +9,9 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupStatus.Execution"/>
     internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
 
+    /// <summary>The jobs that wait for the executor. For tests only: the value is owned by the group's turn.</summary>
+    internal int JobsQueued => _writes.Pipeline?.JobsQueued ?? 0;
+
     /// <summary>
     /// Returns the group's detailed status. Never fails: a stopped group reports its last known status.
     /// </summary>

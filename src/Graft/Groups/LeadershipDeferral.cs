@@ -52,6 +52,9 @@ internal sealed class LeadershipDeferral(
     /// <summary>Whether this leader replicates effects, but can't execute commands.</summary>
     internal bool CannotExecute { get; set; }
 
+    /// <summary>Whether this leader is busy with a long write, which a leadership transfer would abort.</summary>
+    internal bool HasLongWrite { get; set; }
+
     /// <summary>Whether a leader that can't execute commands would transfer leadership in this turn.</summary>
     internal bool HasSuccessorToExecute(Instant now) =>
         now >= _deferredAt + (electionTimeout * Pause) && !core.IsTransferring && core.HasRunningSuccessor;
@@ -131,7 +134,13 @@ internal sealed class LeadershipDeferral(
                 services.Events?.ClockIsAhead(settings.Group, _clock.Excess);
             }
 
-            if (
+            if (HasLongWrite && log.IsLowOnSpace && !log.LacksSpace && _clock.Excess == TimeSpan.Zero)
+            {
+                // The other nodes hold the same data and are probably as low on space. If each leader aborted the
+                // write, a long deletion could never free space.
+                NextDeadline = now + electionTimeout;
+            }
+            else if (
                 apply.Halted is not null
                 || poison.IsDelayingSuspect
                 || log.IsLowOnSpace

@@ -18,22 +18,43 @@ internal sealed class QueueDeadlines(
     InFlightNumbers numbers
 )
 {
-    /// <returns>The next deadline.</returns>
-    internal Instant Expire(Instant now) => queue.Expire(now, EndUnstarted, EndStarted);
+    /// <summary>
+    /// How far the session time in the log may lag a started write. With <see cref="NumberLifetime"/>, this is less
+    /// than <see cref="SingleWrite.LifetimeMax"/>, so the next leader accepts a fence for the write's number.
+    /// </summary>
+    internal static readonly TimeSpan ClockLagMax = SingleWrite.LifetimeMax / 4;
 
-    private void EndUnstarted(QueuedWrite queued)
+    private static readonly TimeSpan NumberLifetime = SingleWrite.LifetimeMax / 2;
+
+    /// <param name="now">The current time.</param>
+    /// <param name="isDraining">Whether the log may have unapplied entries whose numbers are not tracked.</param>
+    /// <returns>The next deadline.</returns>
+    internal Instant Expire(Instant now, bool isDraining) =>
+        queue.Expire(now, queued => EndUnstarted(queued, isDraining), EndStarted);
+
+    private bool MayHaveEarlierAttempt(QueuedWrite queued, bool isDraining) =>
+        queued.Write.Form == WriteForm.Command
+        && queued.Number != default
+        && (
+            isDraining
+            || queued.IsFenced
+            || numbers.Contains(queued.Number)
+            || applier.State.Sessions.Peek(queued.Envelope) != SessionVerdict.Apply
+        );
+
+    private void EndUnstarted(QueuedWrite queued, bool isDraining)
     {
         PendingWrite write = queued.Write;
         if (write.IsEnded)
         {
             intake.Drop(write);
         }
-        else if (write.Form == WriteForm.Command && (queued.IsFenced || numbers.Contains(queued.Number)))
+        else if (MayHaveEarlierAttempt(queued, isDraining))
         {
             intake.Refuse(
                 write,
                 new UnknownOutcomeException(
-                    "Timed out waiting for the outcome of an earlier attempt with the same sequence number.",
+                    "Timed out waiting for the outcome of any earlier attempt with the same sequence number.",
                     write.Id
                 )
             );
@@ -71,10 +92,7 @@ internal sealed class QueueDeadlines(
     private void AssignNumber(QueuedWrite queued)
     {
         EntryEnvelope envelope = queued.Envelope;
-        WriteOptions name = SingleWrite.Name(
-            random.NextUInt64(),
-            envelope.SessionTicks + SingleWrite.LifetimeMax.Ticks
-        );
+        WriteOptions name = SingleWrite.Name(random.NextUInt64(), envelope.SessionTicks + NumberLifetime.Ticks);
         envelope = envelope with { Session = name.Session, Sequence = name.Sequence, AnsweredBelow = 0 };
 
         // A full session table would refuse the number, and with it the write.

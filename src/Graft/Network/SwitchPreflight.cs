@@ -5,7 +5,10 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>Checks that all members of a group can switch to effects replication. Runs on any member.</summary>
-/// <remarks>Witnesses are not checked, because they receive no payloads and have no state.</remarks>
+/// <remarks>
+/// A witness receives no payloads, but installs snapshots, and an older release halts at a snapshot from after the
+/// switch. So a witness only has to respond.
+/// </remarks>
 /// <param name="group">The group.</param>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="clock">The node's clock.</param>
@@ -21,7 +24,6 @@ internal sealed class SwitchPreflight(GroupActor group, Endpoint endpoint, NodeC
         string?[] answers = await ContextTasks.WhenAllAsync(
             status
                 .Membership.Members.ToArray()
-                .Where(static member => !member.IsWitness)
                 .Select(member => AskAsync(member.Id, member.Id == status.Node, cancellation))
         );
         string obstacles = string.Join("; ", answers.OfType<string>());

@@ -75,6 +75,18 @@ internal sealed class ExecutorRunner
         }
     }
 
+    /// <summary>The number of jobs that the executor has not taken yet.</summary>
+    internal int JobsQueued
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _jobs.Count;
+            }
+        }
+    }
+
     private bool HasWork =>
         !_stopped.Task.IsCompleted
         && (
@@ -89,6 +101,21 @@ internal sealed class ExecutorRunner
         lock (_gate)
         {
             _jobs.Enqueue(job);
+        }
+    }
+
+    /// <summary>Drops the withdrawn jobs, whose commands no longer count toward the queue's byte limit.</summary>
+    internal void RemoveWithdrawn()
+    {
+        lock (_gate)
+        {
+            for (int left = _jobs.Count; left > 0; left--)
+            {
+                if (_jobs.Dequeue() is { State: not JobState.Withdrawn } job)
+                {
+                    _jobs.Enqueue(job);
+                }
+            }
         }
     }
 

@@ -80,7 +80,7 @@ internal sealed partial class NodeRuntime
                 }
             }
 
-            _services!.Lane.Post(() => RemoveSnapshots(id));
+            _services!.Lane.Post(() => RemoveFiles(id));
         }
         catch (ObjectDisposedException)
         {
@@ -94,17 +94,21 @@ internal sealed partial class NodeRuntime
         }
     }
 
-    private void RemoveSnapshots(GroupId id)
+    private void RemoveFiles(GroupId id)
     {
         try
         {
             Snapshots.Remove(id);
+            if (_seams.Disk.FileExists(ExecutionCrashMarker.PathOf(id)))
+            {
+                _seams.Disk.Delete(ExecutionCrashMarker.PathOf(id));
+            }
         }
         catch (DiskException failure)
         {
             Events?.Noted(
                 id,
-                "The group was deleted, but its snapshots could not be removed. "
+                "The group was deleted, but its files could not be removed. "
                     + $"The node will retry at the next start. {failure.Message}"
             );
         }

@@ -123,6 +123,10 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         {
             await UntilAppliedAsync(group, unknown.Write.Entry.Index);
         }
+        catch (UnknownOutcomeException) when (group.Execution is { ReplicatesEffects: true })
+        {
+            await UntilExecutedAsync(group);
+        }
         catch (Exception exception)
             when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
         {
@@ -131,6 +135,20 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         finally
         {
             turn.Dispose();
+        }
+    }
+
+    // An execution outlives its call. A keep-alive for no session takes the same queue, and so completes afterwards.
+    private static async Task UntilExecutedAsync(GroupActor group)
+    {
+        try
+        {
+            var options = new WriteOptions { Timeout = DoubtMax, IsNeverHeld = true };
+            await group.WriteAsync(WriteForm.KeepAlive, default, options, CancellationToken.None);
+        }
+        catch (GraftException)
+        {
+            // The keep-alive was applied and found no session, the wait timed out, or leadership was lost.
         }
     }
 

@@ -214,4 +214,51 @@ public sealed class FaultTests
 
             await cluster.AssertStateAsync("slow 6000");
         });
+
+    [Fact]
+    public void A_leader_that_gets_low_on_space_finishes_its_long_write_before_it_hands_over() =>
+        ToyCluster.Play(async cluster =>
+        {
+            await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+                cluster.WriteAsync("slow 4000", ToyCluster.Within(1500))
+            );
+
+            (cluster["a"].DiskBytes, cluster["a"].FreeBytes) = (4_000_000, 300_000);
+            cluster.Actor().WakeUp();
+
+            await cluster.UntilAsync(() => cluster.Leader is "b" or "c");
+            await cluster.AssertStateAsync("slow 4000");
+        });
+
+    [Fact]
+    public void A_transfer_that_uses_up_the_reserve_is_not_aborted() =>
+        ToyCluster.Play(async cluster =>
+        {
+            cluster["a"].BeforeApply = () => cluster.DelayAsync(10);
+            cluster["a"].OnStage = _ => (cluster["a"].DiskBytes, cluster["a"].FreeBytes) = (4_000_000, 300_000);
+
+            await cluster.WriteAsync("large 3000000", new WriteOptions { IsLocalOnly = true });
+
+            await cluster.AssertStateAsync("large 3000000");
+        });
+
+    [Fact]
+    public void The_switch_needs_a_response_from_a_witness_whatever_its_state_machine() =>
+        ToyCluster.Play(
+            async cluster =>
+            {
+                cluster.Nodes.Configure = static (_, options) => options.JoinAs = MemberKind.Witness;
+                cluster.Nodes.Around = static (_, machine) => machine;
+                await cluster.Nodes.StartAsync("w", "a");
+                Assert.Null(await FindObstacleAsync());
+
+                await cluster.Nodes.StopAsync("w");
+
+                Assert.Contains("is unreachable", await FindObstacleAsync(), StringComparison.Ordinal);
+
+                Task<string?> FindObstacleAsync() =>
+                    cluster.Group().SwitchPreflight.AskMembersAsync(CancellationToken.None);
+            },
+            isSwitched: false
+        );
 }

@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.Tests.Pipeline;
 
 /// <summary>Tests sequence numbers, fences and deadlines in the leader's queue.</summary>
@@ -148,5 +150,95 @@ public sealed class SessionAndDeadlineTests
             await slow;
             Assert.Equal("2:next", await cluster.WriteAsync("next"));
             Assert.Equal(0, cluster.Actor().QueuedBytes);
+        });
+
+    [Fact]
+    public void Sessions_survive_a_long_execution_behind_which_their_keep_alives_time_out() =>
+        ToyCluster.Play(async cluster =>
+        {
+            WriteOptions first = await cluster.OpenSessionAsync(lifetimeSeconds: 2) with
+            {
+                Timeout = TimeSpan.FromMilliseconds(500),
+            };
+            WriteOptions idle = await cluster.OpenSessionAsync(lifetimeSeconds: 2);
+            await Assert.ThrowsAsync<UnknownOutcomeException>(() => cluster.WriteAsync("slow 4000", first));
+            for (int i = 0; i < 6; i++)
+            {
+                await ToyCluster.AssertRejectedAsync(RejectReason.TimedOut, cluster.KeepAliveAsync(first));
+            }
+
+            await cluster.DelayAsync(600);
+
+            Assert.Equal("1:slow 4000", await cluster.WriteAsync("slow 4000", first));
+            await cluster.KeepAliveAsync(idle);
+            await cluster.DelayAsync(2100);
+            await Assert.ThrowsAsync<SessionExpiredException>(() => cluster.KeepAliveAsync(idle));
+        });
+
+    [Fact]
+    public void The_next_leader_resolves_a_write_that_outlived_its_call() =>
+        ToyCluster.Play(async cluster =>
+        {
+            // After 30 idle minutes, the next leader also depends on the keep-alive that precedes the execution.
+            await cluster.DelayAsync(TestTier.Size(5_000, 31 * 60_000));
+            UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+                cluster.WriteAsync("slow 1000", ToyCluster.Within(100))
+            );
+
+            await cluster.TransferAsync("a", "b");
+
+            await ToyCluster.AssertRejectedAsync(
+                RejectReason.Fenced,
+                cluster.FenceAsync(new() { Session = unknown.Write.Session, Sequence = unknown.Write.Sequence })
+            );
+        });
+
+    [Fact]
+    public void A_retry_of_an_applied_write_is_not_rejected_while_it_waits() =>
+        ToyCluster.Play(async cluster =>
+        {
+            WriteOptions first = await cluster.OpenSessionAsync();
+            await cluster.WriteAsync("one", first);
+
+            // A command that needs its index keeps the later writes from being dispatched.
+            Task<string>[] ahead = [cluster.WriteAsync("slow 500"), cluster.WriteAsync("index")];
+            Task retry = cluster.WriteAsync("one", first with { Timeout = TimeSpan.FromMilliseconds(100) });
+
+            await Assert.ThrowsAsync<UnknownOutcomeException>(() => retry);
+            await ContextTasks.WhenAllAsync(ahead);
+        });
+
+    [Fact]
+    public void A_new_leader_does_not_reject_the_retry_of_a_write_that_it_has_not_applied_yet() =>
+        ToyCluster.Play(async cluster =>
+        {
+            WriteOptions first = await cluster.OpenSessionAsync();
+            var release = new TaskCompletionSource();
+            cluster["b"].BeforeApply = () => release.Task;
+            await cluster.WriteAsync("one", first);
+            await cluster.TransferAsync("a", "b");
+
+            Exception? failure = await Record.ExceptionAsync(() =>
+                cluster.WriteAsync("one", first with { Timeout = TimeSpan.FromMilliseconds(100) }, on: "b")
+            );
+            release.SetResult();
+
+            Assert.IsType<UnknownOutcomeException>(failure);
+        });
+
+    [Fact]
+    public void Writes_that_time_out_behind_a_long_execution_release_their_commands() =>
+        ToyCluster.Play(async cluster =>
+        {
+            Task<string>[] patient = [cluster.WriteAsync("slow 1000"), cluster.WriteAsync("next")];
+
+            for (int i = 0; i < 3; i++)
+            {
+                Task late = cluster.WriteAsync("late", ToyCluster.Within(100));
+                await ToyCluster.AssertRejectedAsync(RejectReason.TimedOut, late);
+            }
+
+            Assert.Equal(1, cluster.Actor().JobsQueued);
+            Assert.Equal(["1:slow 1000", "2:next"], await ContextTasks.WhenAllAsync(patient));
         });
 }

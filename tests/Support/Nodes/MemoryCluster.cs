@@ -64,7 +64,7 @@ internal sealed class MemoryCluster
         WorldContext.Run(
             seed,
             world => new MemoryCluster(world, seed).TellAsync(story),
-            TimeSpan.FromMinutes(30),
+            TimeSpan.FromMinutes(40),
             clockMoves: true
         );
 
