@@ -180,6 +180,7 @@ public sealed class FaultTests
             Assert.Equal(3, crashes);
             Assert.StartsWith("refused:", await write, StringComparison.Ordinal);
             Assert.Equal(GroupAlarmKind.CommandRefused, Assert.Single(cluster.Alarms).Kind);
+            Assert.Equal(cluster.Alarms.Single().Message, cluster.Status().Refusal);
             Assert.Equal("4:next", await cluster.WriteAsync("next"));
             await cluster.TransferAsync("a", "b");
             Assert.Equal(await write, await cluster.WriteAsync(Lethal, first));
