@@ -40,7 +40,7 @@ internal static class ClusterReplication
 
         string[] costs = before == value ? [] : CostsOf(plan);
         string planText =
-            $"plan: switch cluster {connection.Client.Cluster} from statement replication to effects replication\n"
+            $"plan: switch cluster {connection.Client.Cluster} to effects replication\n"
             + string.Concat(costs.Select(static cost => $"  {cost}\n"));
         if (isDryRun)
         {

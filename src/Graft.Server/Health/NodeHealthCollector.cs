@@ -126,7 +126,9 @@ internal sealed class NodeHealthCollector : IDisposable
             {
                 DiskFree = disk.AvailableFreeSpace,
                 DiskSize = disk.TotalSize,
-                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), IsOfDatabase),
+                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), file =>
+                    IsOfDatabase(file, vitals.ReplicatesEffects == true)
+                ),
                 LogBytes = SizeOf(Path.Combine(directory, "log"), static _ => true),
             };
         }
@@ -136,9 +138,11 @@ internal sealed class NodeHealthCollector : IDisposable
         }
     }
 
-    // SQLite files with their WAL, and under effects replication all files of the page store.
-    private static bool IsOfDatabase(FileInfo file) =>
-        file.Name.Contains(".db", StringComparison.Ordinal) || file.Directory?.Name == Generations.StoreDirectory;
+    // After a switch to effects, the previous file remains until the next snapshot, but is no longer the database.
+    private static bool IsOfDatabase(FileInfo file, bool replicatesEffects) =>
+        replicatesEffects
+            ? file.Directory?.Name == Generations.StoreDirectory
+            : file.Name.Contains(".db", StringComparison.Ordinal);
 
     // A file may be deleted during the enumeration.
     private static long? SizeOf(string directory, Func<FileInfo, bool> counts) =>

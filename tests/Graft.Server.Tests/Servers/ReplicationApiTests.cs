@@ -102,6 +102,19 @@ public sealed class ReplicationApiTests
     }
 
     [Fact]
+    public async Task The_database_size_excludes_the_file_from_before_the_switch()
+    {
+        const int BlobBytes = 500_000;
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: OnStatements);
+        await server.Client.PostAsync("/db/execute", $"[\"CREATE TABLE t AS SELECT randomblob({BlobBytes})\"]");
+
+        await server.Client.PostAsync(Route, Confirmed);
+
+        JsonNode status = JsonNode.Parse((await server.Client.GetAsync("/status"))[4..])!;
+        Assert.InRange((long)status["vitals"]!["database_size"]!, BlobBytes, 2 * BlobBytes);
+    }
+
+    [Fact]
     public async Task An_unreachable_member_prevents_the_switch()
     {
         await using SqliteServer leader = await SqliteServer.StartAsync(configure: static options =>

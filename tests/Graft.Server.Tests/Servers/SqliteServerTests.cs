@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -534,7 +535,13 @@ public sealed class SqliteServerTests : IAsyncLifetime
                 + """^"]+","bytes":\d+,"text":"CREATE TABLE shown\(a\); INSERT INTO shown VALUES\(1\)"\}\]\}$""",
             last
         );
-        Assert.Contains("set initial SQLite version", from, StringComparison.Ordinal);
+        Assert.Contains(
+            ServerReplication.Mode == ReplicationMode.Effects
+                ? "switch to effects replication"
+                : "set initial SQLite version",
+            from,
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             "400 from must be a log index",
             await Client.GetAsync("/api/v1/log?from=0"),

@@ -16,6 +16,8 @@ export const meanings = {
   Announce: 'Node announcement (address and capabilities)',
   OpenSession: 'Client session opened',
   CloseSession: 'Client session closed',
+  Effects: 'Changed pages of a write (SQL not logged)',
+  EffectsPart: 'Part of a large write',
 };
 
 /**
