@@ -94,7 +94,17 @@ public sealed partial class SqliteDatabase
         {
             try
             {
-                return await Group.WriteOwnedAsync(Machine.SwitchCommand(onlyIfNew: true), options, cancellation);
+                WriteResult written = await Group.WriteOwnedAsync(
+                    Machine.SwitchCommand(onlyIfNew: true),
+                    options,
+                    cancellation
+                );
+
+                // An error result comes from a leader without an executor, and has agreed on nothing.
+                if (SqlWire.DecodeAnswer(written.Answer).Refusal is null)
+                {
+                    return written;
+                }
             }
             catch (RejectedException exception) when (exception.Reason == RejectReason.Malformed)
             {

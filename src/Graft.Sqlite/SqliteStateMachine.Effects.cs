@@ -14,6 +14,10 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     long IExecutingStateMachine.StateBytes => DatabaseBytes;
 
+    long IExecutingStateMachine.PendingBytes => (_replica as EffectsReplica)?.PendingBytes ?? 0;
+
+    bool IExecutingStateMachine.HasFlushingImages => _replica is EffectsReplica;
+
     /// <summary>The last committed execution; the default value under statement replication. Thread-safe.</summary>
     internal ExecutionId LastExecution => (_replica as EffectsReplica)?.LastExecution ?? default;
 
@@ -46,7 +50,8 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     internal byte[] SwitchCommand(bool onlyIfNew) =>
         SqlCommandCodec.EncodeSwitch(EngineConfig.Engines.Own.Fingerprint, onlyIfNew);
 
-    void IExecutingStateMachine.Attach(Action<string> alarm) => _services.Alarm = alarm;
+    void IExecutingStateMachine.Attach(Action<string> alarm, Action<Exception> halt) =>
+        (_services.Alarm, _services.Halt) = (alarm, halt);
 
     string? IExecutingStateMachine.WhyNotSwitch()
     {

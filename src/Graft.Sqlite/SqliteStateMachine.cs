@@ -289,9 +289,14 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             return await Remote.HandleAsync(own[2..], asker, user, cancellation);
         }
 
-        return SqlQueryCodec.IsForAccounts(query.Span)
+        if (!SqlQueryCodec.IsForAccounts(query.Span))
+        {
+            return await _services.Queries.RunAsync(SqlQueryCodec.ForReader(query, asker), cancellation);
+        }
+
+        return KnowsAccounts
             ? AccountCodec.Encode(Accounts)
-            : await _services.Queries.RunAsync(SqlQueryCodec.ForReader(query, asker), cancellation);
+            : throw new SqliteException(ResultCode.Corrupt, "This node can't read the database's accounts.");
     }
 
     /// <summary>

@@ -129,13 +129,17 @@ public sealed class RollingChangeTests
     private static void Play(Func<Fleet, Task> story, ulong trailing = 10_000, bool isOfRules = false)
     {
         string root = TestDatabase.NewRoot();
+
+        // The older rule sets predate effects replication.
+        ReplicationMode mode = isOfRules ? ReplicationMode.Statements : TestReplication.Mode;
         try
         {
             MemoryCluster.Play(async world =>
             {
                 world.TrailingEntries = trailing;
-                var fleet = new Fleet(world, root, isOfRules);
+                var fleet = new Fleet(world, root, isOfRules, mode);
                 await fleet.BeginAsync();
+                Assert.Equal(mode, fleet.Machines["a"].Replication);
                 await story(fleet);
                 await fleet.EndAsync();
             });
@@ -160,7 +164,7 @@ public sealed class RollingChangeTests
         );
         private bool _isToldToEnd;
 
-        internal Fleet(MemoryCluster world, string root, bool isOfRules)
+        internal Fleet(MemoryCluster world, string root, bool isOfRules, ReplicationMode mode)
         {
             (World, _root, _isOfRules) = (world, root, isOfRules);
             world.Around = (name, _) =>
@@ -169,6 +173,7 @@ public sealed class RollingChangeTests
                     {
                         Directory = Path.Combine(_root, name),
                         Inline = true,
+                        Replication = mode,
                         Time = world.World.Time,
                         ForeignKeys = _isOfRules || !_isNew.GetValueOrDefault(name),
                         Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? SqlRules.First : SqlRules.Newest,

@@ -7,13 +7,16 @@ namespace Graft.Sqlite;
 /// <remarks>SQLite's backup API changes bytes in page 1, after which later effects would fail their checksum.</remarks>
 /// <param name="pin">The version. This object takes ownership of the pin.</param>
 /// <param name="structure">Checks the version before it is written.</param>
-/// <param name="written">Called after an undamaged database has been written.</param>
-internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, Action written) : IStateImage
+/// <param name="store">The version's store.</param>
+/// <param name="saved">Called once the snapshot of an undamaged database is durable.</param>
+internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, PageStore store, Action saved)
+    : IFlushingImage
 {
     private const int PageBytes = FixedSettings.PageSize;
     private const int PagesPerWrite = 256;
 
     private ReaderPin? _pin = pin;
+    private bool _isSound;
 
     public void Dispose() => Interlocked.Exchange(ref _pin, null)?.Dispose();
 
@@ -25,6 +28,7 @@ internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, Acti
     public async ValueTask WriteAsync(Stream image, CancellationToken cancellation)
     {
         ReaderPin open = _pin ?? throw new ObjectDisposedException(nameof(EffectsImage));
+        store.Flush();
         bool isDamaged = await structure.FindsDamageAsync(open, cancellation);
         FileVersion file = open.Version.File(StoredFile.Id);
         ExecutionId last = ExecutionTag.Read(open.Version.Tag.Span);
@@ -41,9 +45,14 @@ internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, Acti
             );
         }
 
-        if (!isDamaged)
+        _isSound = !isDamaged;
+    }
+
+    public void OnSnapshotDurable()
+    {
+        if (_isSound)
         {
-            written();
+            saved();
         }
     }
 

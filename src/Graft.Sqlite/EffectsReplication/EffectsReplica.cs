@@ -38,10 +38,12 @@ internal sealed class EffectsReplica : IReplica
             {
                 Inline = options.Inline,
                 OnDiskFull = services.OnDiskFull,
-
-                // An idle node halts only at its next write, but its reads already fail.
                 OnFailure = failure =>
-                    services.Alarm?.Invoke($"The database's page store has failed. {failure.Message}"),
+                {
+                    services.Alarm?.Invoke($"The database's page store has failed. {failure.Message}");
+                    services.Halt?.Invoke(failure);
+                },
+                RetainedBytesMax = options.RetainedBytesMax,
                 FlushBytes = options.WalBytesMax,
                 FoldBytes = long.CreateSaturating((Int128)options.WalBytesMax * FlushesPerFold),
                 ScrubBytesPerSecond = options.DigestBytesPerSecond,
@@ -49,7 +51,7 @@ internal sealed class EffectsReplica : IReplica
         );
         _writer = new EffectsWriter(_store);
         _settings = new SettingsLoader(services, _store);
-        _structure = new StructureCheck(services, PinForCheck);
+        _structure = new StructureCheck(services, PinForCheck, () => _canExecute);
     }
 
     public ReplicationMode Mode => ReplicationMode.Effects;
@@ -71,6 +73,16 @@ internal sealed class EffectsReplica : IReplica
     public ITransactionSource? TransactionSource => _open;
 
     public (int Count, long SavedBytes) Forks => (_open?.Forks.Count ?? 0, 0);
+
+    /// <summary>The amount by which the base file grows when the journal is folded. Thread-safe.</summary>
+    internal long PendingBytes
+    {
+        get
+        {
+            PageStoreSizes sizes = _store.Sizes;
+            return Math.Max(0, Math.Min(sizes.JournalBytes, sizes.FileBytes - sizes.BaseBytes));
+        }
+    }
 
     /// <summary>Whether the store has a committed state. False if the store is new or was discarded.</summary>
     internal bool HasState => _store.HasState;
@@ -137,6 +149,7 @@ internal sealed class EffectsReplica : IReplica
     {
         bool isVacuum = _writer.Cause == ReplacementCause.Vacuum;
         bool wasTight = _services.Space is { IsTight: true };
+        _writer.FlushReplacement(commit);
         _services.ReplaceReaders(() =>
         {
             _writer.Commit(commit);
@@ -145,7 +158,11 @@ internal sealed class EffectsReplica : IReplica
                 _services.Files.InstallEffectsMarker();
             }
 
-            _structure.Forget();
+            using (PagePin pin = _store.Pin(PinKind.Protected))
+            {
+                _structure.Forget(StoredFile.Of(pin).Generation);
+            }
+
             return OpenConnections(_settings.Load());
         });
         CountFreePages();
@@ -161,7 +178,7 @@ internal sealed class EffectsReplica : IReplica
 
     public void RollBack() => _writer.RollBack();
 
-    public IStateImage Capture() => new EffectsImage(PinForCheck(), _structure, DeleteStatementFile);
+    public IStateImage Capture() => new EffectsImage(PinForCheck(), _structure, _store, DeleteStatementFile);
 
     public SqliteImage CaptureForBackup()
     {
@@ -207,7 +224,7 @@ internal sealed class EffectsReplica : IReplica
         }
         catch (PageStoreException)
         {
-            // The store has recorded its failure, which the next write reports.
+            // The store has reported its failure.
         }
     }
 

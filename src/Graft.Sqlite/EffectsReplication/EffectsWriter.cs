@@ -92,19 +92,26 @@ internal sealed class EffectsWriter(PageStore store) : IDisposable
         (_replacement, HasReplacement) = (null, false);
     }
 
-    /// <summary>Publishes a version. A commit with a replacement is durable on return.</summary>
-    internal void Commit(StateCommit commit)
+    /// <summary>Fsyncs the replacement, which is the slow part of its commit. Queries can continue meanwhile.</summary>
+    internal void FlushReplacement(StateCommit commit)
     {
         if (_isIncomplete || _parts > 0)
         {
             throw new InvalidOperationException("Effects that are only partly applied can't be committed.");
         }
 
-        if (HasReplacement)
+        if (HasReplacement && _replacement is { } replacement)
         {
-            store.Replace(StoredFile.Id, _replacement!.File, setAside: commit.ReplacesWrongState);
+            (_replacement, _isIncomplete) = (null, true);
+            store.Replace(StoredFile.Id, replacement.File, setAside: commit.ReplacesWrongState);
+            _isIncomplete = false;
         }
+    }
 
+    /// <summary>Publishes a version. A commit with a replacement is durable on return.</summary>
+    internal void Commit(StateCommit commit)
+    {
+        FlushReplacement(commit);
         _rows.Clear();
         for (int i = 0; i < commit.Rows.Count; i++)
         {

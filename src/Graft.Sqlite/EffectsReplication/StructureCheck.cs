@@ -7,7 +7,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 /// <param name="services">The clock and the alarm.</param>
 /// <param name="pinNewest">Pins the newest version.</param>
-internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> pinNewest)
+/// <param name="hasAgreedEngine">Returns whether this node reads with the SQLite version that wrote the schema.</param>
+internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> pinNewest, Func<bool> hasAgreedEngine)
 {
     // A client that can make SQLite report corruption must not be able to keep a check running.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(10);
@@ -17,6 +18,7 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
     private long? _checkedAt;
     private string[]? _repair;
     private string? _damage;
+    private ulong _generation;
 
     /// <summary>The damage found in the current generation; null if none is known.</summary>
     internal string? Damage => Volatile.Read(ref _damage);
@@ -25,25 +27,35 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
     internal string[]? TakeRepair() => Interlocked.Exchange(ref _repair, null);
 
     /// <summary>Forgets all findings, because another file has replaced the database.</summary>
-    internal void Forget()
+    /// <param name="generation">The new file's generation. Checks of older ones may still be running.</param>
+    internal void Forget(ulong generation)
     {
         lock (_gate)
         {
-            (_checkedAt, _repair, _damage) = (null, null, null);
+            (_checkedAt, _repair, _damage, _generation) = (null, null, null, generation);
         }
     }
 
     /// <summary>Records damage, and raises the alarm unless damage is already known.</summary>
-    internal void Report(string damage)
+    /// <param name="damage">SQLite's description.</param>
+    /// <param name="generation">The generation that has the damage; by default the current one.</param>
+    internal void Report(string damage, ulong generation = ulong.MaxValue)
     {
         damage = damage.ReplaceLineEndings(" ");
-        if (Interlocked.CompareExchange(ref _damage, damage, null) is null)
+        lock (_gate)
         {
-            services.Alarm?.Invoke(
-                $"The database is damaged on all nodes ({damage}). Requests that read the damaged pages fail. "
-                    + "Restore a backup, or restore the archive to a time before the damage."
-            );
+            if (generation < _generation || _damage is not null)
+            {
+                return;
+            }
+
+            _damage = damage;
         }
+
+        services.Alarm?.Invoke(
+            $"The database is damaged on all nodes ({damage}). Requests that read the damaged pages fail. "
+                + "Restore a backup, or restore the archive to a time before the damage."
+        );
     }
 
     /// <summary>Starts a full check in the background if an error suggests damage and no check is recent.</summary>
@@ -74,7 +86,7 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         List<string> faults = Run(pin, static database => IntegrityCheck.Faults(database), CancellationToken.None);
         if (faults.Find(static fault => !IndexRepair.IsOfIndex(fault)) is { } damage)
         {
-            Report(damage);
+            Report(damage, pin.Generation);
         }
         else if (faults.Count > 0)
         {
@@ -95,12 +107,12 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         }
 
         cancellation.ThrowIfCancellationRequested();
-        faults.ForEach(Report);
+        faults.ForEach(fault => Report(fault, pin.Generation));
         return faults.Count > 0;
     }
 
-    // A check that can't finish finds nothing, for example on a node whose SQLite version can't parse the schema.
-    private static unsafe List<string> Run(
+    // A check that can't finish finds nothing, for example on a node whose older SQLite can't parse the schema.
+    private unsafe List<string> Run(
         ReaderPin pin,
         Func<SqliteConnection, List<string>> check,
         CancellationToken cancellation
@@ -117,7 +129,10 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         }
         catch (SqliteException exception)
         {
-            faults = CorruptionCheck.IsCorruption(exception) ? [exception.Message] : [];
+            bool isDamage =
+                CorruptionCheck.IsCorruption(exception)
+                || (CorruptionCheck.IsNotUnderstood(exception) && hasAgreedEngine());
+            faults = isDamage ? [exception.Message] : [];
         }
 
         return pin.Pages.Failure is null ? faults : [];
@@ -132,7 +147,7 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         }
         catch (SqliteException)
         {
-            // The database was closed, or the store has failed, which the next write reports.
+            // The database was closed, or the store has reported its failure.
         }
         finally
         {

@@ -1,10 +1,12 @@
+using Graft.Pages;
+
 namespace Graft.Sqlite;
 
 /// <summary>
 /// Executes SQL commands on the leader, each in its own transaction on a private overlay, and turns the changed pages
 /// into effects (docs/internals/sqlite-effects.md).
 /// </summary>
-internal sealed class OverlayExecutor : SqlExecutor
+internal sealed partial class OverlayExecutor : SqlExecutor
 {
     private readonly ConnectionFactory _factory;
     private readonly PageScratch _scratch;
@@ -32,16 +34,26 @@ internal sealed class OverlayExecutor : SqlExecutor
     protected override Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, in AppliedAt at)
     {
         SqlCommandKind kind = SqlCommandCodec.PeekOwnKind(command);
+        if (_detached is not null && kind is SqlCommandKind.LoadPiece or SqlCommandKind.LoadEnd)
+        {
+            return RunDetached(id, command, kind, at);
+        }
+
         try
         {
             return Run(id, command, kind, at);
         }
-        catch (SqliteException damage)
-            when (IsUpload(kind) && CorruptionCheck.IsCorruption(damage) && !FindFileFailure().SawFailure)
+        catch (SqliteException damage) when (IsUpload(kind) && IsDamage(damage) && !FindFileFailure().SawFailure)
         {
-            // Loading a database is the remedy for damage, and must not depend on the free pages that receive it.
+            // Loading a database is the remedy for damage, and must not depend on the damaged pages.
             Host.ReportDamage(damage.Message);
             Discard();
+            if (kind == SqlCommandKind.LoadBegin)
+            {
+                Detach();
+                return RunDetached(id, command, kind, at);
+            }
+
             FreePages.Abandon(_pages.Overlay);
             return Run(id, command, kind, at);
         }
@@ -72,11 +84,13 @@ internal sealed class OverlayExecutor : SqlExecutor
     {
         CloseConnection();
         _pages.Discard();
+        _detached?.Discard();
     }
 
     protected override void Close()
     {
         CloseConnection();
+        EndDetached();
         _pages.Dispose();
         _factory.Dispose();
     }
@@ -94,7 +108,7 @@ internal sealed class OverlayExecutor : SqlExecutor
 
     private Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, SqlCommandKind kind, in AppliedAt at)
     {
-        ExecutorConnection connection = _connection ??= Open();
+        ExecutorConnection connection = _connection ??= Open(_pages.Overlay);
         (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
         long schemaNumber = session.SchemaNumber;
         _deltas.RowIds.Clear();
@@ -102,6 +116,11 @@ internal sealed class OverlayExecutor : SqlExecutor
         {
             Files.Replacement.Clear();
             batch.VacuumTarget = TableShape.VacuumRenumbers(session.Connection) ? null : Files.Replacement.Path;
+        }
+        else if (kind == SqlCommandKind.LoadBegin)
+        {
+            // The upload's last command reads this table, when it is too late to detach the upload.
+            session.Connection.Execute("SELECT 1 FROM _graft_row");
         }
 
         InjectFault?.Invoke();
@@ -123,6 +142,12 @@ internal sealed class OverlayExecutor : SqlExecutor
         }
 
         DiscardIfRolledBack(command, result);
+        if ((ChangesSettings(kind) || kind == SqlCommandKind.LoadBegin) && _pages.Overlay.IsModified)
+        {
+            // A detached upload has a copy of the old accounts and settings, and would restore them.
+            EndDetached();
+        }
+
         EffectsTraits traits =
             (ChangesSettings(kind) ? EffectsTraits.ChangesSettings : EffectsTraits.None)
             | (session.SchemaNumber != schemaNumber ? EffectsTraits.ChangesSchema : EffectsTraits.None)
@@ -134,9 +159,9 @@ internal sealed class OverlayExecutor : SqlExecutor
         };
     }
 
-    private ExecutorConnection Open()
+    private ExecutorConnection Open(IPageFile file)
     {
-        _writerPages = new WriterPages(_factory, _pages.Overlay, _scratch);
+        _writerPages = new WriterPages(_factory, file, _scratch);
         _writerPages.Factory.Stop = Files.Stop;
         var connection = new ExecutorConnection(_writerPages, Host, Files, _corruption);
         connection.Session.Hooks.OpenIds = _deltas.RowIds;

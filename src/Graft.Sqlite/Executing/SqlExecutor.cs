@@ -96,7 +96,7 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
         {
             // The result is already fixed, so the command can only be rejected.
             _hasEnded = false;
-            throw new RejectedException(RejectReason.Malformed, Recover(exception).Message);
+            throw Reject(Recover(exception));
         }
     }
 
@@ -138,6 +138,9 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
     /// <summary>Releases everything that the subclass holds.</summary>
     protected abstract void Close();
 
+    /// <summary>Creates the rejection for an error that can't be logged as a result.</summary>
+    protected virtual RejectedException Reject(SqlFailure failure) => new(RejectReason.Malformed, failure.Message);
+
     /// <summary>Called when the leader has no more work for now, unless parts remain to be read.</summary>
     protected virtual void Pause() { }
 
@@ -153,6 +156,10 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
         NormalizedFile file = NormalizedFile.Open(factory, Files.Replacement.Path);
         return ReplacementParts.Begin(file, owner: file, cause, result, PartBytesMax);
     }
+
+    /// <summary>Returns whether an error means that the database's structure or schema is damaged.</summary>
+    protected static bool IsDamage(SqliteException exception) =>
+        CorruptionCheck.IsCorruption(exception) || CorruptionCheck.IsNotUnderstood(exception);
 
     private static bool IsInputOutput(Exception cause, bool sawFailure) =>
         cause switch
@@ -229,9 +236,6 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
 
         return new SqlFailure(SqlFailure.OfRequest, ResultCode.Internal, SqlErrors.ExecutorFailed(cause));
     }
-
-    private static bool IsDamage(SqliteException exception) =>
-        CorruptionCheck.IsCorruption(exception) || CorruptionCheck.IsNotUnderstood(exception);
 
     private void ClearScratch()
     {

@@ -6,7 +6,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// Any effects entry would switch the cluster, even one with an error result. So every failure is a rejection, which
-/// isn't logged.
+/// isn't logged. The reason is <see cref="RejectReason.Malformed"/> only if no leader would accept the command, because
+/// a node that asked for a new database with effects then settles for statements.
 /// </remarks>
 internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlExecutor(host, partBytesMax)
 {
@@ -40,7 +41,10 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
     }
 
     protected override Execution Fail(ExecutionId id, ReadOnlyMemory<byte> command, SqlFailure failure) =>
-        throw Rejection(failure.Message);
+        throw Reject(failure);
+
+    protected override RejectedException Reject(SqlFailure failure) =>
+        Rejection(failure.Message, RejectReason.ApplyHalted);
 
     protected override void Discard() { }
 
@@ -89,7 +93,7 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
         }
 
         Engine engine = (isNew ? Host.Engines.Find(proposed.Value) : Host.Engine)
-            ?? throw Rejection($"the leader doesn't have {proposed.Description}");
+            ?? throw Rejection($"the leader doesn't have {proposed.Description}", RejectReason.ApplyHalted);
         if (!engine.Rules.AllowsEffects)
         {
             throw Rejection(
@@ -130,7 +134,8 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
         {
             throw Rejection(
                 $"the leader's database is corrupt ({damage}). Transfer the leadership to another node, and repeat "
-                    + "the command"
+                    + "the command",
+                RejectReason.ApplyHalted
             );
         }
     }

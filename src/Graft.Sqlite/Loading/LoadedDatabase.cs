@@ -257,7 +257,8 @@ internal static class LoadedDatabase
         return null;
     }
 
-    private static void CopyRows(SqliteConnection from, SqliteConnection into, string table)
+    /// <summary>Copies the rows of a two-column table, given as <c>name(first, second)</c>.</summary>
+    internal static void CopyRows(SqliteConnection from, SqliteConnection into, string table)
     {
         string name = table[..table.IndexOf('(', StringComparison.Ordinal)];
         into.Execute("BEGIN");

@@ -13,7 +13,6 @@ internal sealed class ReaderPin : IDisposable
 {
     private readonly PageStore _store;
     private readonly PinKind _kind;
-    private readonly ulong _generation;
     private PagePin? _pin;
 
     /// <summary>Pins the newest version.</summary>
@@ -27,7 +26,7 @@ internal sealed class ReaderPin : IDisposable
         try
         {
             PagePin pin = StoredFile.Pin(store, kind);
-            _generation = StoredFile.Of(pin).Generation;
+            Generation = StoredFile.Of(pin).Generation;
             Show(pin);
         }
         catch
@@ -39,6 +38,9 @@ internal sealed class ReaderPin : IDisposable
 
     /// <summary>Opens the connection.</summary>
     internal ReaderPages Pages { get; }
+
+    /// <summary>The number of the file's generation. A replacement has a higher number.</summary>
+    internal ulong Generation { get; }
 
     /// <summary>The pinned version.</summary>
     internal PageVersion Version => _pin?.Version ?? throw new InvalidOperationException("No version is pinned.");
@@ -57,7 +59,7 @@ internal sealed class ReaderPin : IDisposable
         if (_pin is null)
         {
             PagePin pin = StoredFile.Pin(_store, _kind);
-            if (StoredFile.Of(pin).Generation != _generation)
+            if (StoredFile.Of(pin).Generation != Generation)
             {
                 pin.Dispose();
                 return false;

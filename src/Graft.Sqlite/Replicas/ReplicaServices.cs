@@ -72,6 +72,9 @@ internal sealed class ReplicaServices
     /// <summary>Reports a problem to the operator, from any thread. Null unless a node drives the machine.</summary>
     internal Action<string>? Alarm { get; set; }
 
+    /// <summary>Halts the node, from any thread. Null unless a node drives the machine.</summary>
+    internal Action<Exception>? Halt { get; set; }
+
     /// <summary>The files in the database's directory.</summary>
     internal Generations Files => _files ?? throw NotOpen;
 

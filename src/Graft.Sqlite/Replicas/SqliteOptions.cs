@@ -91,6 +91,9 @@ public sealed record SqliteOptions
     /// </summary>
     internal Func<long>? FreeBytes { get; init; }
 
+    /// <summary>The disk space that a query or a transaction may keep the page store from freeing.</summary>
+    internal long RetainedBytesMax { get; init; } = 1 << 30;
+
     /// <summary>Observes the writes of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; init; }
 

@@ -14,7 +14,7 @@ internal sealed partial class Applier
             await CommitAsync(Applied);
         }
 
-        if (_disk is { } disk)
+        if (_disk is { } disk && (request.GapBehind is not null || Executing is not { HasFlushingImages: true }))
         {
             await disk.CheckpointAsync();
         }

@@ -46,7 +46,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _starting = machine as IMachineStart;
         _rows = _disk is null ? null : new StateRows(State, context);
         _effects = new EffectsApplier(machine as IExecutingStateMachine, State, _rows);
-        Executing?.Attach(host.ReportNotice);
+        Executing?.Attach(host.ReportNotice, failure => _queue.Add(new FailureRequest(failure)));
     }
 
     /// <summary>Whether the state can be compared with that of other nodes.</summary>
@@ -318,7 +318,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
     private async ValueTask ServeAsync(object request)
     {
-        if (request is not (ApplyWork or ApplyHaltedException))
+        if (request is not (ApplyWork or ApplyHaltedException or FailureRequest))
         {
             await CommitAsync(Applied);
         }
@@ -364,6 +364,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 break;
             case ApplyHaltedException reason:
                 throw reason;
+            case FailureRequest failure:
+                throw CreateHaltedException(failure.Cause);
             case SkipRequest skip:
                 _toSkip.Add(skip.Entry);
                 break;

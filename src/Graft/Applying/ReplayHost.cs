@@ -7,7 +7,11 @@ namespace Graft;
 /// </summary>
 internal sealed class ReplayHost : IApplierHost
 {
+    private readonly Lock _gate = new();
     private TaskCompletionSource<StatePosition> _pending = new();
+
+    // A state machine can fail between requests, and a halted applier answers none.
+    private ApplyHaltedException? _halted;
 
     /// <summary>Entries that the state excludes because the log marks them as skipped.</summary>
     internal HashSet<LogIndex> Skipped { get; } = [];
@@ -19,7 +23,15 @@ internal sealed class ReplayHost : IApplierHost
     /// <returns>The resulting position of the state.</returns>
     internal Task<StatePosition> RequestAsync(Action request)
     {
-        _pending = new TaskCompletionSource<StatePosition>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_gate)
+        {
+            _pending = new TaskCompletionSource<StatePosition>(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (_halted is not null)
+            {
+                _pending.SetException(_halted);
+            }
+        }
+
         request();
         return _pending.Task;
     }
@@ -30,7 +42,14 @@ internal sealed class ReplayHost : IApplierHost
 
     void IApplierHost.Restored(EntryId snapshot, StatePosition position) => _pending.TrySetResult(position);
 
-    void IApplierHost.ApplyHalted(ApplyHaltedException reason) => _pending.TrySetException(reason);
+    void IApplierHost.ApplyHalted(ApplyHaltedException reason)
+    {
+        lock (_gate)
+        {
+            _halted = reason;
+            _pending.TrySetException(reason);
+        }
+    }
 
     void IApplierHost.ApplierFailed(Exception bug) => _pending.TrySetException(bug);
 

@@ -18,7 +18,14 @@ internal interface IExecutingStateMachine : IDiskStateMachine
 
     /// <summary>Called once by the node that drives this state machine, before the state is opened.</summary>
     /// <param name="alarm">Reports a problem that does not halt the node to the operator, from any thread.</param>
-    void Attach(Action<string> alarm) { }
+    /// <param name="halt">Halts the node because the state has failed, from any thread. Returns immediately.</param>
+    void Attach(Action<string> alarm, Action<Exception> halt) { }
+
+    /// <summary>
+    /// Whether captured images are <see cref="IFlushingImage"/>s. The node then takes a snapshot without
+    /// <see cref="IDiskStateMachine.CheckpointAsync"/>, for which reads would wait.
+    /// </summary>
+    bool HasFlushingImages => false;
 
     /// <summary>
     /// Returns why this node can't switch to effects, phrased to follow the node's name; null if it can. Called from
@@ -41,6 +48,12 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// The size that a snapshot would have, or zero if that is unknown. Read like <see cref="FreeBytes"/>.
     /// </summary>
     long StateBytes => 0;
+
+    /// <summary>
+    /// The disk space that committed effects will still take when they move to their final place. Read like
+    /// <see cref="FreeBytes"/>.
+    /// </summary>
+    long PendingBytes => 0;
 
     /// <summary>
     /// Returns whether a command asks a group that still replicates commands to switch to effects. The leader passes

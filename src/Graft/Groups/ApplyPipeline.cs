@@ -397,6 +397,9 @@ internal sealed class ApplyPipeline
         _freeWorks.Push(work);
     }
 
+    /// <summary>Records that an <see cref="IFlushingImage"/> has made the state durable up to an index.</summary>
+    internal void ReachDurable(LogIndex index) => _reached = _reached with { Durable = LogIndex.Max(Durable, index) };
+
     /// <summary>Records the state's new position.</summary>
     internal void Reach(StatePosition position)
     {

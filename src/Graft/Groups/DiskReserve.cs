@@ -10,14 +10,16 @@ internal sealed class DiskReserve(IExecutingStateMachine machine, ApplyPipeline 
     private const long ReserveMax = 256 << 20;
 
     /// <summary>Whether the free space is less than one snapshot and the reserve.</summary>
-    internal bool IsReached => apply.ReplicatesEffects && machine.FreeBytes - SnapshotBytes < Reserve;
+    internal bool IsReached => apply.ReplicatesEffects && machine.FreeBytes - CommittedBytes < Reserve;
 
     private long Reserve => Math.Min(ReserveMax, machine.DiskBytes / 10);
 
     // The amount of log that is worth a snapshot, and that a single small write may use.
     private long Portion => Reserve / 16;
 
-    private long SnapshotBytes => machine.StateBytes > 0 ? machine.StateBytes : snapshots.NewestBytes;
+    // The free space that the next snapshot and the state's pending growth will take.
+    private long CommittedBytes =>
+        (machine.StateBytes is > 0 and var bytes ? bytes : snapshots.NewestBytes) + machine.PendingBytes;
 
     /// <summary>Takes a snapshot if half of the reserve is used, and compacting the log would free space.</summary>
     internal void ConsiderSnapshot()
@@ -26,7 +28,7 @@ internal sealed class DiskReserve(IExecutingStateMachine machine, ApplyPipeline 
             apply.ReplicatesEffects
             && !apply.IsStaging
             && apply.BytesSinceSnapshot > Portion
-            && machine.FreeBytes - SnapshotBytes < Reserve / 2
+            && machine.FreeBytes - CommittedBytes < Reserve / 2
         )
         {
             snapshots.Begin();
@@ -42,7 +44,7 @@ internal sealed class DiskReserve(IExecutingStateMachine machine, ApplyPipeline 
 
         // Small effects may use the snapshot's space too. Otherwise nothing could be deleted while a snapshot is being
         // written, or after another program has filled the disk.
-        long available = Math.Max(free - SnapshotBytes, Math.Min(Portion, free / 2));
+        long available = Math.Max(free - CommittedBytes, Math.Min(Portion, free / 2));
         return needed <= available
             ? null
             : new RejectedException(

@@ -280,7 +280,13 @@ internal sealed class Snapshotter
 
                 // Report before pruning: the new snapshot is valid regardless of what happens to the older ones.
                 Snapshot written = writer.Complete();
-                _inbox.Post(now => OnWritten(written, now));
+                var flushing = captured.Image as IFlushingImage;
+                flushing?.OnSnapshotDurable();
+                _inbox.Post(now =>
+                {
+                    _apply.ReachDurable(flushing is null ? LogIndex.Zero : captured.Last.Index);
+                    OnWritten(written, now);
+                });
             }
 
             Prune(_log.MustFreeSpace ? 1 : _settings.SnapshotsKept);

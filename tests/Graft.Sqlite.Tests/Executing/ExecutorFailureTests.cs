@@ -235,6 +235,65 @@ public sealed class ExecutorFailureTests
         Assert.Equal("'ok'\n1", await database.RowsAsync("PRAGMA integrity_check; SELECT * FROM t"));
     }
 
+    [Theory]
+    [InlineData("schema")]
+    [InlineData("_graft_row")]
+    [InlineData("_graft_load")]
+    public async Task A_database_whose_schema_or_own_tables_are_damaged_can_be_replaced(string part)
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        byte[] backup = await BackUpAndDamageAsync(database, part);
+        byte[] damaged = await database.FileAsync();
+
+        byte[] hash = await SnapshotTests.SendAsync(database, backup);
+        Assert.Equal(damaged, await database.FileAsync());
+        SqlAnswer loaded = await database.AgreeAsync(Upload.EncodeEnd(hash));
+
+        Assert.Null(loaded.FirstFailure);
+        Assert.Equal("'ok'\n1", await database.RowsAsync("PRAGMA integrity_check; SELECT * FROM t"));
+        Assert.Equal(["ada"], database.Machine.Accounts.Accounts.Keys);
+        Assert.Null(database.Machine.StructuralDamage);
+    }
+
+    [Fact]
+    public async Task An_upload_onto_a_damaged_database_never_restores_a_removed_account()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        byte[] backup = await BackUpAndDamageAsync(database, "_graft_load");
+        byte[] hash = await SnapshotTests.SendAsync(database, backup);
+        await database.AgreeAsync(SqlWire.Encode(new AccountChange.Remove(database.Machine.Accounts.Revision, "ada")));
+
+        Assert.NotNull((await database.AgreeAsync(Upload.EncodeEnd(hash))).FirstFailure);
+
+        Assert.Null((await SnapshotTests.LoadAsync(database, backup)).FirstFailure);
+        Assert.Empty(database.Machine.Accounts.Accounts);
+    }
+
+    [Fact]
+    public async Task No_database_is_loaded_without_the_accounts()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await BackUpAndDamageAsync(database, "_graft_setting");
+
+        SqlAnswer begun = await database.AgreeAsync(Upload.EncodeBegin(new Upload(new byte[32], PageSize, 1000)));
+
+        Assert.Contains("only into a new cluster", begun.Refusal?.Message, StringComparison.Ordinal);
+    }
+
+    // Graft's tables have the root pages 2 to 4, in the order of their creation.
+    private static async Task<byte[]> BackUpAndDamageAsync(TestDatabase database, string part)
+    {
+        await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
+        await database.AgreeAsync(SqlWire.Encode(new AccountChange.Put(0, "ada", AccountRights.None, null)));
+        using var backup = new MemoryStream();
+        await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
+        int table = Array.IndexOf(["schema", "_graft_row", "_graft_setting", "_graft_load"], part);
+        await DamageAsync(database, file =>
+            file[table == 0 ? file.AsSpan().IndexOf("TABLE t(a)"u8) : table * PageSize] = (byte)'X'
+        );
+        return backup.ToArray();
+    }
+
     private static byte[] Draw(SeededRandom random, int round, ulong revision) =>
         random.Next(0, 9) switch
         {

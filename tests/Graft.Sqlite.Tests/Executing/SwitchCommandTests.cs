@@ -86,6 +86,24 @@ public sealed class SwitchCommandTests
         Assert.Throws<RejectedException>(() => executor.Execute(new ExecutionId(1, 2), command, database.NextEntry()));
     }
 
+    /// <summary>A node takes <c>Malformed</c> to mean that the database exists, and agrees on statements.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_failure_in_the_switch_of_a_new_cluster_is_not_reported_as_malformed(int point)
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false);
+        database.Leader.PartBytesMax = 1000;
+        var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
+        executor.InjectFault = () => _ = --point == 0 ? throw new FormatException("bug") : 0;
+
+        RejectedException rejected = await Assert.ThrowsAsync<RejectedException>(() =>
+            database.SwitchAsync(database.Machine.SwitchCommand(onlyIfNew: true))
+        );
+
+        Assert.Equal(RejectReason.ApplyHalted, rejected.Reason);
+    }
+
     [Fact]
     public async Task Without_an_executor_the_switch_is_an_error()
     {

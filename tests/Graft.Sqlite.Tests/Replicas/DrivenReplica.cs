@@ -35,7 +35,7 @@ internal sealed class DrivenReplica(SqliteOptions options) : IAsyncDisposable
             DigestBytesPerSecond = long.MaxValue,
         };
         var replica = new DrivenReplica(change?.Invoke(options) ?? options);
-        replica.Node.Attach(replica.Alarms.Add);
+        replica.Node.Attach(replica.Alarms.Add, static _ => { });
         replica.OpenedWith = await replica.Machine.OpenAsync(
             new MachineContext(new ClusterId(7), new NodeId(1), new GroupId(1))
         );

@@ -165,6 +165,158 @@ public sealed class EffectsClusterTests
             Assert.Equal(ReplicationMode.Statements, cluster["a"].Machine.Replication);
         });
 
+    [Fact]
+    public void The_switch_is_refused_if_a_member_has_a_wrapped_state_machine() =>
+        Play(ReplicationMode.Statements, static async cluster =>
+        {
+            cluster.Wrapped = "c";
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("a", Create);
+
+            InvalidOperationException refusal = await Assert.ThrowsAsync<InvalidOperationException>(async () =>
+                await cluster["b"].SwitchToEffectsAsync(None)
+            );
+
+            Assert.Contains("without a wrapper", refusal.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void A_new_cluster_whose_leader_has_no_executor_agrees_on_statements() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            cluster.Wrapped = "a";
+            await cluster.World.StartThreeAsync();
+
+            await cluster.WriteAsync("b", Create);
+
+            Assert.Equal("0", await cluster.ReadAsync("b", Count));
+            Assert.Equal(ReplicationMode.Statements, cluster["b"].Machine.Replication);
+        });
+
+    [Fact]
+    public void Witnesses_and_learners_follow_the_switch() => Play(ReplicationMode.Statements, static async cluster =>
+        {
+            MemoryCluster world = cluster.World;
+            world.Configure = static (name, options) =>
+                options.JoinAs =
+                    name == "w" ? MemberKind.Witness
+                    : name == "l" ? MemberKind.Learner
+                    : MemberKind.Voter;
+            await world.StartAsync("a");
+            foreach (string name in (string[])["b", "w", "l"])
+            {
+                await world.StartAsync(name, "a");
+            }
+
+            await cluster.WriteAsync("a", $"{Create}; INSERT INTO t(a) VALUES (randomblob(300000))");
+            await cluster["l"].SwitchToEffectsAsync(None);
+            await world.Nodes["w"].Group().TakeSnapshotAsync();
+            await world.StopAsync("w");
+            await world.StartAsync("w", "a");
+
+            // The remaining voter needs the witness for a quorum.
+            Assert.Equal("1", await cluster.ReadAsync("b", Count));
+            world.Silence("a");
+            await world.StopAsync("a");
+            await cluster.WriteAsync("l", Insert);
+
+            Assert.Null(world.Nodes["w"].Group().Halted);
+            await world.StartAsync("a", "b");
+            await world.StopAsync("w");
+            await cluster.AssertIdenticalAsync("2");
+        });
+
+    [Fact]
+    public void A_snapshot_of_an_idle_node_compacts_the_log_and_deletes_the_file_from_before_the_switch() =>
+        Play(ReplicationMode.Statements, static async cluster =>
+        {
+            const string Old = "state-0000000000000001.db";
+            await cluster.World.StartAsync("a");
+            await cluster.WriteAsync("a", Create);
+            await cluster["a"].SwitchToEffectsAsync(None);
+            LogIndex switched = cluster["a"].Machine.Durable;
+            for (int i = 0; i < 40; i++)
+            {
+                await cluster.WriteAsync("a", "INSERT INTO t(a) VALUES (randomblob(100000))");
+            }
+
+            Assert.Equal(switched, cluster["a"].Machine.Durable);
+            Assert.Contains(Old, cluster.DiskOf("a").VisibleFiles);
+            await cluster["a"].Group.TakeSnapshotAsync();
+
+            Assert.DoesNotContain(Old, cluster.DiskOf("a").VisibleFiles);
+            Assert.True((await cluster["a"].Group.StatusAsync()).Raft!.LogStart.Index > switched + 10);
+        });
+
+    [Fact]
+    public void An_idle_node_halts_when_its_store_fails_and_recovers_at_the_next_start() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            await cluster.World.StartAsync("a");
+            await cluster.WriteAsync("a", $"{Create}; {Insert}");
+            await cluster["a"].Group.TakeSnapshotAsync();
+            SimulatedDisk disk = cluster.DiskOf("a");
+            string file = disk.VisibleFiles.Single(static path =>
+                path.StartsWith("pages/base-", StringComparison.Ordinal)
+                && path.EndsWith(".db", StringComparison.Ordinal)
+            );
+            disk.FlipBit(file, 5000, 0);
+            disk.EvictCache();
+
+            cluster["a"].Machine.CheckIntegrity();
+
+            await cluster.World.World.UntilAsync(() => cluster["a"].Group.Halted is not null, "the node has halted");
+            await cluster.World.StopAsync("a");
+            await cluster.World.StartAsync("a");
+            await cluster.AssertIdenticalAsync("1");
+        });
+
+    [Fact]
+    public void A_transaction_whose_pin_is_canceled_fails_without_effect() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            cluster.Change = static (_, options) => options with { RetainedBytesMax = 50_000 };
+            await cluster.World.StartAsync("a");
+            await cluster.WriteAsync("a", $"{Create}; CREATE TABLE unread(a)");
+            await using SqlTransaction transaction = await cluster["a"].BeginAsync(cancellation: None);
+            await transaction.ExecuteAsync(TestDatabase.Request(Insert), None);
+            for (int rows = 1; rows <= 2; rows++)
+            {
+                await cluster.WriteAsync("a", $"INSERT INTO t VALUES ({rows * 5}, randomblob(100000))");
+                Assert.Equal($"{rows}", await cluster.ReadAsync("a", Count));
+            }
+
+            await Assert.ThrowsAnyAsync<GraftException>(async () =>
+                await transaction.ExecuteAsync(TestDatabase.Request("SELECT * FROM unread"), None)
+            );
+
+            await cluster["a"]
+                .InTransactionAsync(
+                    static each => each.ExecuteAsync(TestDatabase.Request(Insert), None),
+                    attemptsMax: 1,
+                    cancellation: None
+                );
+            Assert.Equal("5\n10\n11", await cluster.ReadAsync("a", "SELECT id FROM t"));
+        });
+
+    [Fact]
+    public void The_space_for_folding_the_journal_does_not_count_as_free() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            // Beyond the reserve, there is space for a snapshot of the rows below, but not for their fold as well.
+            cluster.Change = static (_, options) => options with { FreeBytes = static () => (256 << 20) + 300_000 };
+            await cluster.World.StartAsync("a");
+            await cluster.WriteAsync("a", $"{Create}; INSERT INTO t(a) VALUES (randomblob(200000))");
+            Assert.Equal("1", await cluster.ReadAsync("a", Count));
+
+            RejectedException full = await Assert.ThrowsAsync<RejectedException>(async () =>
+                await cluster["a"].ExecuteAsync(TestDatabase.Request(Insert), default, None)
+            );
+
+            Assert.Equal(RejectReason.DiskFull, full.Reason);
+            await cluster.WriteAsync("a", "DELETE FROM t");
+        });
+
     private static async Task SurviveAsync(Cluster cluster, int rows)
     {
         MemoryCluster world = cluster.World;
@@ -216,7 +368,8 @@ public sealed class EffectsClusterTests
                     Time = world.World.Time,
                     Replication = mode,
                 };
-                return _machines[name] = new SqliteStateMachine(Change(name, options));
+                SqliteStateMachine machine = _machines[name] = new SqliteStateMachine(Change(name, options));
+                return name == Wrapped ? new WrappedMachine(machine) : machine;
             };
         }
 
@@ -224,7 +377,12 @@ public sealed class EffectsClusterTests
 
         internal Func<string, SqliteOptions, SqliteOptions> Change { get; set; } = static (_, options) => options;
 
+        /// <summary>The node whose application wraps the state machine, if any.</summary>
+        internal string? Wrapped { get; set; }
+
         internal SqliteDatabase this[string name] => new(World.Nodes[name].Group(), _machines[name]);
+
+        internal SimulatedDisk DiskOf(string name) => _disks[name];
 
         internal async Task WriteAsync(string name, string sql)
         {

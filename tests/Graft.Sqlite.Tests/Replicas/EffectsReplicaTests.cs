@@ -195,6 +195,64 @@ public sealed class EffectsReplicaTests
     }
 
     [Fact]
+    public async Task A_schema_that_the_agreed_engine_cannot_parse_marks_the_image_as_damagedAsync()
+    {
+        await using DrivenReplica replica = await CreateAsync();
+        byte[] image = await replica.ImageAsync();
+        image[image.AsSpan().IndexOf("TABLE t(id"u8)] = (byte)'X';
+        await replica.RestoreAsync(Resealed(image), 100);
+
+        Assert.True(EffectsImageHeader.Read(await replica.ImageAsync()).IsDamaged);
+        Assert.Contains("malformed database schema", replica.Machine.StructuralDamage, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Damage_that_is_found_after_its_file_was_replaced_raises_no_alarmAsync()
+    {
+        await using DrivenReplica replica = await CreateAsync();
+        byte[] sound = await replica.ImageAsync();
+        byte[] damaged = [.. sound];
+        damaged[^FixedSettings.PageSize] = 99;
+        await replica.RestoreAsync(Resealed(damaged), 100);
+        using IStateImage image = await replica.Machine.CaptureAsync();
+        await replica.RestoreAsync(sound, 200);
+
+        using var bytes = new MemoryStream();
+        await image.WriteAsync(bytes, CancellationToken.None);
+
+        Assert.True(EffectsImageHeader.Read(bytes.ToArray()).IsDamaged);
+        Assert.Null(replica.Machine.StructuralDamage);
+        Assert.Empty(replica.Alarms);
+    }
+
+    [Fact]
+    public async Task Writing_an_image_makes_its_state_durableAsync()
+    {
+        await using DrivenReplica replica = await CreateAsync();
+        await replica.WriteAsync(Large);
+        Assert.NotEqual(replica.Index, replica.Machine.Durable.Value);
+
+        await replica.ImageAsync();
+
+        await using DrivenReplica restarted = await replica.AfterPowerLossAsync();
+        Assert.Equal("4", await restarted.RowsAsync(Count));
+    }
+
+    [Fact]
+    public async Task Queries_run_while_a_replacement_is_fsyncedAsync()
+    {
+        await using DrivenReplica replica = await CreateAsync();
+        await replica.ApplyAsync(await replica.ExecuteAsync("VACUUM"));
+        bool? wasServed = null;
+        replica.Disk.WhileStalled = () => wasServed ??= replica.RowsAsync(Count).IsCompletedSuccessfully;
+        replica.Disk.SetRate(DiskCall.Flush, DiskFault.Stall, 1000);
+
+        await replica.CommitAsync();
+
+        Assert.True(wasServed);
+    }
+
+    [Fact]
     public async Task A_node_that_cannot_read_its_accounts_forgets_them_and_keeps_runningAsync()
     {
         await using DrivenReplica replica = await CreateAsync();
@@ -207,6 +265,9 @@ public sealed class EffectsReplicaTests
 
         Assert.False(replica.Machine.KnowsAccounts);
         Assert.Contains("rejects logins", Assert.Single(replica.Alarms), StringComparison.Ordinal);
+        await Assert.ThrowsAsync<SqliteException>(async () =>
+            await replica.Machine.QueryAsync(SqlWire.EncodeAccountsQuery(), CancellationToken.None)
+        );
         await replica.CommitAsync();
         await replica.RestoreAsync(sound, 200);
         Assert.True(replica.Machine.KnowsAccounts);

@@ -51,7 +51,10 @@ public sealed class ModeChangeTests
         await using DrivenReplica restarted = await replica.AfterPowerLossAsync();
         Assert.Contains(Old, restarted.Disk.VisibleFiles);
 
-        await restarted.ImageAsync();
+        using var image = (IFlushingImage)await restarted.Machine.CaptureAsync();
+        await image.WriteAsync(Stream.Null, CancellationToken.None);
+        Assert.Contains(Old, restarted.Disk.VisibleFiles);
+        image.OnSnapshotDurable();
 
         Assert.DoesNotContain(restarted.Disk.VisibleFiles, static name =>
             name.StartsWith(Old, StringComparison.Ordinal)

@@ -12,6 +12,15 @@ public sealed class LogReplayTests
 
     public static TheoryData<ulong> Seeds { get; } = [.. Enumerable.Range(1, 12).Select(seed => (ulong)seed)];
 
+    [Fact]
+    public void A_request_fails_if_the_state_machine_has_failed_since_the_previous_one()
+    {
+        var host = new ReplayHost();
+        ((IApplierHost)host).ApplyHalted(new ApplyHaltedException(new GroupId(1), new LogIndex(1), "bad page"));
+
+        Assert.True(host.RequestAsync(static () => { }).IsFaulted);
+    }
+
     /// <summary>
     /// The comparison includes the node's system state: sessions with cached results, addresses and the log time.
     /// </summary>
