@@ -1,6 +1,9 @@
+using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Text;
+using Graft.Consensus;
 using Graft.Network;
+using Graft.Pages;
 using Graft.Server;
 using Graft.Sqlite;
 using Graft.Testing;
@@ -79,6 +82,70 @@ public sealed class RestoreTests
         finally
         {
             Directory.Delete(directory, recursive: true);
+        }
+    }
+
+    [Fact]
+    public async Task A_database_whose_schema_is_damaged_is_replaced_without_a_safety_copy()
+    {
+        string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
+        try
+        {
+            string backup = Path.Combine(directory, "night.db");
+            DatabaseFile.Make(backup, "CREATE TABLE t(a); INSERT INTO t VALUES (7)");
+            var options = new ServerOptions
+            {
+                DataDirectory = Path.Combine(directory, "node"),
+                Listen = new NodeAddress("127.0.0.1", 0),
+                Found = true,
+                Replication = ReplicationMode.Effects,
+                ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+            };
+            CancellationToken cancellation = TestContext.Current.CancellationToken;
+            await using (GraftServer sound = await GraftServer.StartAsync(options, cancellation))
+            {
+                await new TestTerminal().ExpectAsync(0, "restore", backup, "-c", sound.Address.ToString());
+            }
+
+            await DamageSchemaAsync(Path.Combine(options.DataDirectory, "sqlite"));
+            await using GraftServer server = await GraftServer.StartAsync(options, cancellation);
+            string peer = server.Address.ToString();
+
+            TestTerminal refused = await new TestTerminal().ExpectAsync(1, "restore", backup, "--yes", "-c", peer);
+            await new TestTerminal().ExpectAsync(0, "restore", backup, "--yes", "--no-safety-copy", "-c", peer);
+
+            Assert.Contains("--no-safety-copy", refused.Talk, StringComparison.Ordinal);
+            TestTerminal plan = await new TestTerminal().ExpectAsync(0, "restore", backup, "--dry-run", "-c", peer);
+            Assert.Contains("now    1 table", plan.Out, StringComparison.Ordinal);
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+
+        // Restores pages that are damaged but match their checksum, as a faulty leader would send.
+        static async Task DamageSchemaAsync(string directory)
+        {
+            await using var machine = new SqliteStateMachine(new SqliteOptions { Directory = directory });
+            await machine.OpenAsync(new MachineContext(new ClusterId(7), new NodeId(1), GraftNode.DefaultGroup));
+            using var written = new MemoryStream();
+            using (IStateImage captured = await machine.CaptureAsync())
+            {
+                await captured.WriteAsync(written, CancellationToken.None);
+            }
+
+            byte[] image = written.ToArray();
+            image[image.AsSpan().IndexOf("TABLE t(a)"u8)] = (byte)'X';
+            ulong checksum = 0;
+            uint page = 0;
+            foreach (byte[] bytes in image.Skip(EffectsImageHeader.Bytes).Chunk(FixedSettings.PageSize))
+            {
+                checksum = unchecked(checksum + PageHash.Of(++page, bytes));
+            }
+
+            BinaryPrimitives.WriteUInt64LittleEndian(image.AsSpan(20), checksum);
+            await machine.RestoreAsync(new MemoryStream(image));
+            await machine.CommitAsync(new StateCommit(new EntryId(default, machine.Durable), [], ReplacesRows: false));
         }
     }
 

@@ -71,11 +71,28 @@ internal static class RestoreVerb
             }
 
             LocalDatabase source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out bool usesLocalTime);
-            (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = await InspectAsync(
-                run,
-                connection,
-                cancellation
-            );
+            (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = ([], 0, false, 0);
+            bool isUnreadable = false;
+            try
+            {
+                (tables, bytes, enforcesKeys, index) = await InspectAsync(run, connection, cancellation);
+            }
+            catch (FailureException unread) when (IsDamage(unread.Failure))
+            {
+                // There can be neither a plan nor a safety copy, but a restore is the remedy.
+                if (!run.Typed.GetValue(noCopy) || !run.Typed.GetValue(yes) || run.Typed.GetValue(dryRun))
+                {
+                    throw new FailureException(
+                        unread.Failure with
+                        {
+                            Hints = ["to replace the damaged database anyway, use --no-safety-copy --yes"],
+                        }
+                    );
+                }
+
+                isUnreadable = true;
+            }
+
             if (
                 usesLocalTime
                 && await ClusterTimeZone.GetAsync(run, connection, cancellation) is { Length: > 0 } name
@@ -133,7 +150,7 @@ internal static class RestoreVerb
             ulong at = await DatabaseUpload.SendAsync(run, connection, source.Path, "the database", cancellation);
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? Json("Restored", given, source, tables, safety, at)
+                    ? Json("Restored", given, source, isUnreadable ? null : tables, safety, at)
                     : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n"
                         + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}\n")}"
             );
@@ -258,6 +275,15 @@ internal static class RestoreVerb
             && header.SequenceEqual("SQLite format 3\0"u8);
     }
 
+    // A failed query carries only SQLite's message, and no result code.
+    private static bool IsDamage(Failure failure) =>
+        failure
+            .Facts.Append(failure.Message)
+            .Any(static text =>
+                text.Contains("malformed database schema", StringComparison.OrdinalIgnoreCase)
+                || text.Contains("database disk image is malformed", StringComparison.OrdinalIgnoreCase)
+            );
+
     private static async Task<(IReadOnlyList<string> Tables, long Bytes, bool EnforcesKeys, ulong Index)> InspectAsync(
         Invocation run,
         Connection connection,
@@ -367,7 +393,7 @@ internal static class RestoreVerb
         string kind,
         string path,
         LocalDatabase source,
-        IReadOnlyList<string> tables,
+        IReadOnlyList<string>? tables,
         string? safety,
         ulong? index
     ) => JsonText.OfKind(kind, json =>
@@ -383,7 +409,15 @@ internal static class RestoreVerb
             }
 
             json.WriteEndArray();
-            json.WriteNumber("replacedTables", tables.Count);
+            if (tables is null)
+            {
+                json.WriteNull("replacedTables");
+            }
+            else
+            {
+                json.WriteNumber("replacedTables", tables.Count);
+            }
+
             json.WriteString("safetyCopy", safety);
             if (index is { } at)
             {
