@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Graft.Bench.Http;
 
-/// <summary>A closed-loop load of insert requests.</summary>
+/// <summary>A closed-loop load of HTTP requests.</summary>
 internal static class HttpLoad
 {
     private static readonly string Text = new('x', 100);
@@ -27,12 +27,9 @@ internal static class HttpLoad
         await RunAsync(server, WarmingClients, rows: 1, WarmingSeconds, cancellation);
     }
 
-    /// <summary>
-    /// Runs the clients for the given time. All run on one thread, because thread wake-ups would take CPU time from the
-    /// servers.
-    /// </summary>
+    /// <summary>Inserts rows into the benchmark table for the given time.</summary>
     /// <exception cref="BenchmarkFailedException">A request failed.</exception>
-    internal static async Task<HttpRun> RunAsync(
+    internal static Task<HttpRun> RunAsync(
         Uri server,
         int clients,
         int rows,
@@ -41,6 +38,23 @@ internal static class HttpLoad
     )
     {
         var url = new Uri(server, rows > 1 ? "/db/execute?transaction" : "/db/execute");
+        long number = 0;
+        return RunAsync(url, clients, () => Body(number++, rows), seconds, cancellation);
+    }
+
+    /// <summary>
+    /// Runs the clients for the given time. All run on one thread, because thread wake-ups would take CPU time from the
+    /// servers.
+    /// </summary>
+    /// <exception cref="BenchmarkFailedException">A request failed.</exception>
+    internal static async Task<HttpRun> RunAsync(
+        Uri url,
+        int clients,
+        Func<string> nextBody,
+        double seconds,
+        CancellationToken cancellation
+    )
+    {
         bool isMeasured = false;
         bool shouldContinue = true;
         var done = new List<long>();
@@ -76,12 +90,11 @@ internal static class HttpLoad
             var callers = new Dictionary<Socket, HttpCaller>();
             try
             {
-                long number = 0;
                 for (int client = 0; client < clients; client++)
                 {
                     var caller = new HttpCaller(url);
                     callers.Add(caller.Socket, caller);
-                    caller.Send(Body(number++, rows));
+                    caller.Send(nextBody());
                 }
 
                 var readable = new List<Socket>();
@@ -115,7 +128,7 @@ internal static class HttpLoad
 
                         if (Volatile.Read(ref shouldContinue))
                         {
-                            caller.Send(Body(number++, rows));
+                            caller.Send(nextBody());
                         }
                         else
                         {

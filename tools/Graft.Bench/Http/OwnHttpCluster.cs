@@ -19,13 +19,24 @@ internal sealed class OwnHttpCluster : IHttpCluster
     internal static string? FindOtherBuild(string value) =>
         value.Split('=', 2) is ["graft", var path] && File.Exists(path) ? path : null;
 
+    /// <summary>Starts a cluster with the default settings.</summary>
+    /// <exception cref="IOException">A server didn't start.</exception>
+    internal static Task<IHttpCluster> StartAsync(string root, string? otherBuild, CancellationToken cancellation) =>
+        StartAsync(root, otherBuild, [], cancellation);
+
     /// <param name="root">The parent of the data directories.</param>
     /// <param name="otherBuild">
     /// The Graft.Cli.dll of another build; null for the one in this program's directory.
     /// </param>
+    /// <param name="options">Additional arguments for each server.</param>
     /// <param name="cancellation">Cancels the start and kills any started servers.</param>
     /// <exception cref="IOException">A server didn't start.</exception>
-    internal static async Task<IHttpCluster> StartAsync(string root, string? otherBuild, CancellationToken cancellation)
+    internal static async Task<IHttpCluster> StartAsync(
+        string root,
+        string? otherBuild,
+        string[] options,
+        CancellationToken cancellation
+    )
     {
         var cluster = new OwnHttpCluster();
         try
@@ -49,6 +60,7 @@ internal sealed class OwnHttpCluster : IHttpCluster
                         "warn",
                         "--json",
                         "--tied",
+                        .. options,
                     ]
                 );
                 cluster._servers.Add(server);

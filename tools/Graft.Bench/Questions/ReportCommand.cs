@@ -26,6 +26,7 @@ internal static class ReportCommand
             Individual benchmarks have their own options (./bench NAME --help):
 
               cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
+              replication                                                  effects against statement replication
               core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;
 
