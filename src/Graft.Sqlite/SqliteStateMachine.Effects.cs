@@ -93,22 +93,12 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     async ValueTask IExecutingStateMachine.DiscardPartsAsync() => await _services.Writer.RunAsync(RollBack);
 
-    async ValueTask<bool> IExecutingStateMachine.ApplyEffectsAsync(AppliedEffects effects)
-    {
-        // Patching pages needs little stack and less time than waking the writer thread.
-        bool mustCommit = false;
-        await _services.Writer.RunAsync(
-            () =>
-            {
-                Apply();
-                return true;
-            },
-            Apply
+    // Patching pages needs little stack and less time than waking the writer thread.
+    async ValueTask<bool> IExecutingStateMachine.ApplyEffectsAsync(AppliedEffects effects) =>
+        await _services.Writer.RunShortAsync(
+            static call => call.Machine.EffectsTarget().Apply(call.Effects),
+            (Machine: this, Effects: effects)
         );
-        return mustCommit;
-
-        void Apply() => mustCommit = EffectsTarget().Apply(effects);
-    }
 
     // Before the switch, effects go to the replica that will succeed the statement replica.
     private EffectsReplica EffectsTarget() => (EffectsReplica)ReplicaFor(ReplicationMode.Effects);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Graft.Pages;
 
 /// <summary>Reads the pages and byte ranges of an untrusted piece of a delta, and checks their bounds.</summary>
@@ -20,9 +22,7 @@ internal ref struct RangeReader(ReadOnlySpan<byte> piece, DeltaHeader header)
         ulong distance = ReadVarint();
         if (distance == 0 || distance > header.PageCount - _page)
         {
-            throw new DeltaException(
-                $"The delta's page {_page + distance} is repeated, or beyond the file's {header.PageCount} pages."
-            );
+            throw InvalidPage(distance);
         }
 
         page = _page += (uint)distance;
@@ -44,9 +44,7 @@ internal ref struct RangeReader(ReadOnlySpan<byte> piece, DeltaHeader header)
         ulong start = (ulong)_rangeEnd + ReadVarint();
         if (start + length > (ulong)header.PageSize || length > (ulong)_rest.Length)
         {
-            throw new DeltaException(
-                $"The delta's range of {length} bytes at offset {start} of page {_page} exceeds the page or the delta."
-            );
+            throw InvalidRange(start, length);
         }
 
         offset = (int)start;
@@ -56,7 +54,20 @@ internal ref struct RangeReader(ReadOnlySpan<byte> piece, DeltaHeader header)
         return true;
     }
 
+    // Most numbers have one byte, and a page split changes dozens of ranges.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong ReadVarint()
+    {
+        if (_rest is [< 0x80 and var value, ..])
+        {
+            _rest = _rest[1..];
+            return value;
+        }
+
+        return ReadLongVarint();
+    }
+
+    private ulong ReadLongVarint()
     {
         ulong value = 0;
         for (int at = 0; at < RangeWriter.VarintBytesMax && at < _rest.Length; at++)
@@ -69,6 +80,16 @@ internal ref struct RangeReader(ReadOnlySpan<byte> piece, DeltaHeader header)
             }
         }
 
-        throw new DeltaException($"The delta has a truncated or overlong number near page {_page}.");
+        throw InvalidNumber();
     }
+
+    // A method that formats a message initializes the formatter on every call, so the messages have their own methods.
+    private readonly DeltaException InvalidPage(ulong distance) =>
+        new($"The delta's page {_page + distance} is repeated, or beyond the file's {header.PageCount} pages.");
+
+    private readonly DeltaException InvalidRange(ulong start, ulong length) =>
+        new($"The delta's range of {length} bytes at offset {start} of page {_page} exceeds the page or the delta.");
+
+    private readonly DeltaException InvalidNumber() =>
+        new($"The delta has a truncated or overlong number near page {_page}.");
 }

@@ -104,18 +104,56 @@ internal sealed class SqliteWorker : IDisposable
         }
         finally
         {
-            lock (_jobs)
-            {
-                _isTaken = false;
-                _remainder = done is null ? null : (rest, done);
-                if (_remainder is not null || _jobs.Count > 0 || _isDisposed)
-                {
-                    Monitor.Pulse(_jobs);
-                }
-            }
+            Release(done is null ? null : (rest, done));
         }
 
         return done?.Task ?? Task.CompletedTask;
+    }
+
+    /// <summary>
+    /// Runs work that needs little stack on the caller's thread, without allocating, or on the worker if the worker is
+    /// busy or has queued jobs.
+    /// </summary>
+    /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
+    internal ValueTask<TResult> RunShortAsync<TState, TResult>(Func<TState, TResult> work, TState state)
+    {
+        if (_thread is null || Thread.CurrentThread == _thread)
+        {
+            return new(work(state));
+        }
+
+        if (!TryTake())
+        {
+            return RunQueuedAsync(work, state);
+        }
+
+        try
+        {
+            return new(work(state));
+        }
+        finally
+        {
+            Release(remainder: null);
+        }
+    }
+
+    private async ValueTask<TResult> RunQueuedAsync<TState, TResult>(Func<TState, TResult> work, TState state)
+    {
+        TResult result = default!;
+        await RunAsync(() => result = work(state));
+        return result;
+    }
+
+    private void Release((Action Work, TaskCompletionSource Done)? remainder)
+    {
+        lock (_jobs)
+        {
+            (_isTaken, _remainder) = (false, remainder);
+            if (_remainder is not null || _jobs.Count > 0 || _isDisposed)
+            {
+                Monitor.Pulse(_jobs);
+            }
+        }
     }
 
     private bool TryTake()
