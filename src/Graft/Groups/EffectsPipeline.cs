@@ -293,10 +293,11 @@ internal sealed class EffectsPipeline
     }
 
     // A busy runner reports when it runs out of jobs. If that takes too long, we collect the finished jobs ourselves.
-    // Either way a turn follows soon, so new writes need not start one.
+    // Either way a turn follows soon, so new writes need not start one. A lone job is reported when it ends, and a
+    // deadline for it would only wake the timer's thread twice.
     private void ScheduleCollection(Instant now)
     {
-        if (_executor.Runner is not { IsBusy: true } runner)
+        if (_queue.DispatchedCount < 2 || _executor.Runner is not { IsBusy: true } runner)
         {
             _collectAt = Instant.Never;
         }

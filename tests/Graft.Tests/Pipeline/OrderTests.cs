@@ -113,6 +113,25 @@ public sealed class OrderTests
         });
 
     [Fact]
+    public void A_lone_write_sets_no_timer_to_collect_its_result() =>
+        ToyCluster.Play(async cluster =>
+        {
+            await cluster.WriteAsync("first");
+            await cluster.DelayAsync(7);
+            Instant deadline = default;
+            Instant collection = Instant.Never;
+            cluster.OnExecute = (name, _) =>
+            {
+                deadline = ((IDeadline)cluster.Actor()).PostponedTo;
+                collection = cluster.Nodes.Nodes[name].Runtime.Clock.Now + TimeSpan.FromMilliseconds(1);
+            };
+
+            await cluster.WriteAsync("second");
+
+            Assert.True(deadline > collection, $"The next turn is due at {deadline}.");
+        });
+
+    [Fact]
     public void Execution_pauses_at_the_speculation_limit_and_no_result_escapes() =>
         ToyCluster.Play(async cluster =>
         {
