@@ -22,6 +22,20 @@ public sealed partial class LinkTests
             select $"{Repository.Relative(page)}: {target}"
         );
 
+    [Fact]
+    public void Every_docs_page_is_linked_from_the_index_of_its_folder() =>
+        Repository.AssertNone(
+            from page in Repository.Sources("docs", ".md")
+            let name = Path.GetFileName(page)
+            let folder = Path.GetDirectoryName(page)!
+            // The index of the internals also lists the decision records.
+            let prefix = Path.GetFileName(folder) == "decisions" ? "decisions/" : ""
+            let index = Path.Combine(folder, prefix.Length > 0 ? ".." : "", "README.md")
+            where
+                name != "README.md" && !File.ReadAllText(index).Contains($"]({prefix}{name}", StringComparison.Ordinal)
+            select $"{Repository.Relative(Path.GetFullPath(index))} has no link to {name}"
+        );
+
     private static bool IsThere(string page, string[] target)
     {
         string path =

@@ -18,6 +18,7 @@ public sealed class HelpTopicTests
                 Assert.True(line.StartsWith("    ", StringComparison.Ordinal), line)
             );
             Assert.DoesNotContain("](", text, StringComparison.Ordinal);
+            Assert.DoesNotContain("<!--", text, StringComparison.Ordinal);
             Assert.DoesNotContain("|---", text, StringComparison.Ordinal);
         }
     }
@@ -53,6 +54,48 @@ public sealed class HelpTopicTests
         Assert.Matches($"(?m)^  troubleshooting +{heading}$", found);
     }
 
+    [Theory]
+    [InlineData("latency", "benchmarks")]
+    [InlineData("throughput", "benchmarks")]
+    [InlineData("authentication", "security")]
+    [InlineData("point-in-time", "continuous-backup")]
+    [InlineData("PITR", "continuous-backup")]
+    [InlineData("split brain", "questions")]
+    [InlineData("rolling upgrade", "upgrade")]
+    [InlineData("isolation level", "transactions")]
+    [InlineData("mTLS", "security")]
+    [InlineData("environment variable", "environment")]
+    [InlineData("disaster recovery", "drill")]
+    [InlineData("fencing token", "locks")]
+    [InlineData("exactly once", "outcomes")]
+    [InlineData("retention", "continuous-backup")]
+    [InlineData("network partition", "agreement")]
+    [InlineData("replication lag", "metrics")]
+    [InlineData("quickstart", "first-cluster")]
+    [InlineData("rotate certificate", "security")]
+    [InlineData("high availability", "failures")]
+    [InlineData("read replica", "operate-a-cluster")]
+    [InlineData("consensus", "agreement")]
+    [InlineData("failover", "failures")]
+    public async Task A_common_search_lists_the_right_page_first(string search, string topic)
+    {
+        string found = (await new TestTerminal().ExpectAsync(0, ["help", .. search.Split(' ')])).Out;
+
+        Assert.StartsWith($"  {topic} ", found.Split('\n')[2], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_library_topic_is_the_index_of_the_guide_and_names_its_pages()
+    {
+        string index = (await new TestTerminal().ExpectAsync(0, "help", "library")).Out;
+        string page = (await new TestTerminal().ExpectAsync(0, "help", "library", "reads")).Out;
+
+        Assert.StartsWith("Raft library guide\n", index, StringComparison.Ordinal);
+        Assert.Contains("library-reads)", index, StringComparison.Ordinal);
+        Assert.Equal(HelpTopics.Find("library-reads"), page);
+        Assert.NotEqual(HelpTopics.Find("reads"), page);
+    }
+
     [Fact]
     public async Task A_short_search_term_matches_page_names_but_not_substrings()
     {
@@ -75,6 +118,9 @@ public sealed class HelpTopicTests
     [InlineData("quorum-loss.md", "quorum-loss")]
     [InlineData("../operations/backup.md#restore", "backups")]
     [InlineData("../reference/events.md", "event-ids")]
+    [InlineData("../library/README.md#packages", "library")]
+    [InlineData("../library/reads.md", "library-reads")]
+    [InlineData("../internals/benchmarks.md#failover", "benchmarks")]
     [InlineData("../internals/security.md", null)]
     [InlineData("../../deploy/alerts.yaml", null)]
     [InlineData("#restore", null)]

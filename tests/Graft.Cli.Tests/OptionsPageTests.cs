@@ -31,7 +31,7 @@ public sealed class OptionsPageTests
                 "",
                 "This page lists the options for applications that embed Graft, with defaults in parentheses. If a",
                 "value is invalid, startup fails with an explanatory message before anything is written. For the",
-                "settings of `graft start`, see [Settings and environment](environment.md).",
+                "settings of `graft start`, see [Configuration reference](environment.md).",
                 "",
                 "## Hosted node: `GraftOptions`",
                 "",

@@ -8,13 +8,25 @@ namespace Graft.Cli.Tests;
 /// </remarks>
 public sealed class SettingsPageTests
 {
+    private static readonly Dictionary<Setting, string> Sample = new()
+    {
+        [SettingCatalog.Cluster] = "10.0.0.1:8080,10.0.0.2:8080,10.0.0.3:8080",
+        [SettingCatalog.SecretFile] = "/etc/graft/secret",
+        [SettingCatalog.Authority] = "/etc/graft/ca.pem",
+        [SettingCatalog.Certificate] = "/etc/graft/node.pem",
+        [SettingCatalog.Key] = "/etc/graft/node-key.pem",
+        [SettingCatalog.Listen] = "10.0.0.2:8080",
+        [SettingCatalog.Data] = "/var/lib/graft",
+        [SettingCatalog.Name] = "db2",
+    };
+
     [Fact]
     public void The_settings_reference_is_up_to_date()
     {
         string page = string.Join(
             "\n",
             [
-                "# Settings and environment",
+                "# Configuration reference: settings and environment variables",
                 "",
                 "This page lists the settings of the `graft` command and of nodes. A flag takes precedence over an",
                 "environment variable, which takes precedence over a configuration file. `graft config explain` shows",
@@ -34,9 +46,8 @@ public sealed class SettingsPageTests
                 "Paths in a file are relative to the current directory. `graft init DIR` writes absolute paths, so",
                 "that its file works from any directory. An unknown setting is an error.",
                 "",
-                "Each entry lists the configuration key and the environment variable, with the default in",
-                "parentheses. The flag is `--` followed by the key, unless the entry names a different flag. An entry",
-                "with a description has no flag.",
+                "Each entry starts with the configuration key, the flag and the environment variable. A token or a",
+                "password has no key, because a configuration file must not contain secrets.",
                 "",
                 "## For commands and nodes",
                 "",
@@ -61,6 +72,17 @@ public sealed class SettingsPageTests
                 "per election timeout.",
                 "",
                 "`NO_COLOR=1` disables colored output, and `CLICOLOR_FORCE=1` enables it even in a pipe.",
+                "",
+                "## Sample graft.yml",
+                "",
+                "This file configures one node of a three-node cluster with a cluster secret and TLS. The other node",
+                "settings are commented out, with their defaults. To bootstrap the cluster and create the secret and",
+                "the certificates, follow",
+                "[Set up a three-node production cluster](../operations/three-machines.md).",
+                "",
+                "```yaml",
+                InitVerb.TextOf(Sample).ReplaceLineEndings("\n").TrimEnd(),
+                "```",
                 "",
                 "## Contexts",
                 "",
@@ -89,14 +111,10 @@ public sealed class SettingsPageTests
     {
         foreach (Setting setting in SettingCatalog.All.Where(setting => setting.Use == use))
         {
-            bool isKnown = !setting.IsSecret && setting.Flag == $"--{setting.Key}";
-            string[] names = [setting.IsSecret ? "" : setting.Key, isKnown ? "" : setting.Flag, setting.Variable];
-            string standard = setting.Default.Length > 0 ? $" (`{setting.Default}`)" : "";
-
-            // Flags are explained in the command reference.
-            string meaning = setting.Flag.Length > 0 ? "" : $": {setting.Description}";
-            IEnumerable<string> said = names.Where(static name => name.Length > 0).Select(static name => $"`{name}`");
-            yield return $"- {string.Join(", ", said)}{standard}{meaning}";
+            string[] names = [setting.IsSecret ? "" : setting.Key, setting.Flag, setting.Variable];
+            IEnumerable<string> quoted = names.Where(static name => name.Length > 0).Select(static name => $"`{name}`");
+            string standard = setting.Default.Length > 0 ? $" Default: `{setting.Default}`." : "";
+            yield return $"- {string.Join(", ", quoted)}: {setting.Description}.{standard}";
         }
     }
 }

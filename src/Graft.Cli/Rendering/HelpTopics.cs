@@ -1,10 +1,14 @@
+using System.Text.RegularExpressions;
+
 namespace Graft.Cli;
 
 /// <summary>Help topics other than commands: the pages of docs/, which the build embeds in this assembly.</summary>
-internal static class HelpTopics
+internal static partial class HelpTopics
 {
     private const string Prefix = "help/";
     private const string Ending = ".md";
+    private const string Library = "library";
+    private const string LibraryPrefix = "library-";
 
     // Search words up to this length must match a whole word. Longer ones match prefixes: "login" finds "logins".
     private const int ShortMax = 3;
@@ -43,6 +47,8 @@ internal static class HelpTopics
             [
                 .. Names
                     .Except(Aliases.Keys, StringComparer.Ordinal)
+                    // "membership" alone is more likely to be an operator's search than the name of a library page.
+                    .Where(name => !IsLibraryPage(name) || wanted.Contains(Library, StringComparer.OrdinalIgnoreCase))
                     .Where(name =>
                         Array.TrueForAll(wanted, word =>
                             name.Split('-').Contains(word, StringComparer.OrdinalIgnoreCase)
@@ -55,6 +61,7 @@ internal static class HelpTopics
     }
 
     /// <summary>Searches the text of all pages, for users who have an error message but no topic name.</summary>
+    /// <remarks>The most relevant page is listed first.</remarks>
     /// <param name="words">The words, which must all occur in one paragraph or table row, in any order.</param>
     /// <returns>Null if no page matches.</returns>
     internal static string? Search(string words)
@@ -66,7 +73,9 @@ internal static class HelpTopics
                 :
                 [
                     .. from name in Names.Except(Aliases.Keys, StringComparer.Ordinal)
-                    from heading in FindHeadings(Read(name)!, wanted)
+                    let page = Read(name)!
+                    orderby Relevance(page, wanted) descending
+                    from heading in FindHeadings(page, wanted)
                     select (string[])[$"  {name}", heading],
                 ];
         return matches.Length == 0
@@ -80,32 +89,55 @@ internal static class HelpTopics
     /// <returns>Null if the target is not a topic.</returns>
     internal static string? OfLink(string target)
     {
-        // Pages under internals/ aren't embedded, and some have the same name as a topic.
-        string[] parts = target.Split('#')[0].Split('/');
-        string name = parts[^1] switch
+        string name = target.Split('#')[0].Split('/') switch
         {
-            "backup.md" => "backups",
-            "events.md" => "event-ids",
-            var file => file.EndsWith(Ending, StringComparison.Ordinal) ? file[..^Ending.Length] : "",
+            [.., Library, "README.md"] => Library,
+            [.., Library, var file] => LibraryPrefix + Stem(file),
+            [.., "benchmarks.md"] => "benchmarks",
+
+            // The other pages under internals/ aren't embedded, and some have the same name as a topic.
+            var parts when parts.Contains("internals") => "",
+            [.., "backup.md"] => "backups",
+            [.., "events.md"] => "event-ids",
+            var parts => Stem(parts[^1]),
         };
-        return parts.Contains("internals") || !Names.Contains(name) ? null : name;
+        return Names.Contains(name) ? name : null;
     }
+
+    private static string Stem(string file) =>
+        file.EndsWith(Ending, StringComparison.Ordinal) ? file[..^Ending.Length] : "";
+
+    private static bool IsLibraryPage(string name) => name.StartsWith(LibraryPrefix, StringComparison.Ordinal);
+
+    // A match in the title outranks any number of other matches. A heading or the opening paragraph names a subject of
+    // the page, and so counts as much as several mentions in the text.
+    private static (bool IsInTitle, int Score) Relevance(string page, string[] wanted)
+    {
+        const int SubjectWeight = 5;
+        string[] paragraphs = Paragraphs(page);
+        int score = paragraphs
+            .Index()
+            .Where(each => HasAll(each.Item, wanted))
+            .Sum(static each => each.Index == 1 || each.Item.StartsWith('#') ? SubjectWeight : 1);
+        return (HasAll(paragraphs[0], wanted), score);
+    }
+
+    private static string[] Paragraphs(string page) =>
+        page.ReplaceLineEndings("\n").Replace("\n|", "\n\n|", StringComparison.Ordinal).Split("\n\n");
+
+    private static bool HasAll(string text, string[] words) => Array.TrueForAll(words, word => Has(text, word));
 
     private static IEnumerable<string> FindHeadings(string page, string[] wanted)
     {
         string heading = "";
-        foreach (
-            string paragraph in page.ReplaceLineEndings("\n")
-                .Replace("\n|", "\n\n|", StringComparison.Ordinal)
-                .Split("\n\n")
-        )
+        foreach (string paragraph in Paragraphs(page))
         {
             if (paragraph.TrimStart().StartsWith('#'))
             {
                 heading = paragraph.Trim().Split('\n')[0].TrimStart('#', ' ');
             }
 
-            if (heading.Length > 0 && Array.TrueForAll(wanted, word => Has(paragraph, word)))
+            if (heading.Length > 0 && HasAll(paragraph, wanted))
             {
                 yield return heading;
 
@@ -158,6 +190,14 @@ internal static class HelpTopics
         }
 
         using var reader = new StreamReader(page);
-        return reader.ReadToEnd();
+        string text = reader.ReadToEnd();
+
+        // OfLink needs the folder to recognize a link from one page of the library guide to another.
+        return name == Library || IsLibraryPage(name)
+            ? SameFolderLink.Replace(text, $"](../{Library}/${{file}}")
+            : text;
     }
+
+    [GeneratedRegex(@"\]\((?<file>[\w-]+\.md)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    private static partial Regex SameFolderLink { get; }
 }

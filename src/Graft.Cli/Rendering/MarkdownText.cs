@@ -22,9 +22,9 @@ internal static partial class MarkdownText
         {
             string line = lines[at].TrimStart();
             int margin = Indent + lines[at].Length - line.Length;
-            if (line.Length == 0 || line.StartsWith("![", StringComparison.Ordinal))
+            if (line.Length == 0 || line is ['!', '[', ..] or ['<', '!', '-', '-', ..])
             {
-                // Skip images. The text carries the same information.
+                // Skip one-line comments and images. The text carries the same information as the images.
                 at++;
             }
             else if (line.StartsWith("```", StringComparison.Ordinal))
@@ -84,6 +84,7 @@ internal static partial class MarkdownText
         return start.Length > 0
             && start[0] is not ('#' or '|' or '!')
             && !start.StartsWith("```", StringComparison.Ordinal)
+            && !start.StartsWith("<!--", StringComparison.Ordinal)
             && !Item().IsMatch(start);
     }
 

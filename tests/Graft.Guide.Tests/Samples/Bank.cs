@@ -1,0 +1,42 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Graft.Guide.Tests;
+
+[JsonDerivedType(typeof(Deposit), "deposit")]
+[JsonDerivedType(typeof(Withdraw), "withdraw")]
+abstract record BankCommand(string Account, uint Amount);
+
+record Deposit(string Account, uint Amount) : BankCommand(Account, Amount);
+
+record Withdraw(string Account, uint Amount) : BankCommand(Account, Amount);
+
+record Receipt(bool Accepted, long Balance, DateTimeOffset Time);
+
+class Bank : IStateMachine<BankCommand, Receipt>
+{
+    private Dictionary<string, long> _balances = [];
+
+    public IReadOnlyDictionary<string, long> Balances => _balances;
+
+    public Receipt Apply(BankCommand command, AppliedAt at)
+    {
+        long balance = _balances.GetValueOrDefault(command.Account);
+        if (command is Withdraw && command.Amount > balance)
+        {
+            return new Receipt(Accepted: false, balance, at.Time); // A business error is a result.
+        }
+
+        balance += command is Withdraw ? -command.Amount : command.Amount;
+        _balances[command.Account] = balance;
+        return new Receipt(Accepted: true, balance, at.Time);
+    }
+
+    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _balances);
+
+    public void Load(Stream snapshot) => _balances = JsonSerializer.Deserialize<Dictionary<string, long>>(snapshot)!;
+}
+
+// The first version was: record Payment(long Amount, string Note).
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)] // Note was removed.
+record Payment([property: JsonPropertyName("amount")] long Cents, string Currency = "EUR");

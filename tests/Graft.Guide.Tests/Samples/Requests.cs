@@ -1,0 +1,117 @@
+using Graft.Consensus;
+using Graft.Network;
+using Shards;
+
+namespace Graft.Guide.Tests;
+
+static class Requests
+{
+    public static async Task ProposeAsync(IRaftNode<Counter, Add, long> node, CancellationToken cancellationToken)
+    {
+        long total = await node.ProposeAsync(new Add(5), cancellationToken);
+    }
+
+    public static async Task ResolveAsync(IRaftNode<Counter, Add, long> node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await node.ProposeAsync(new Add(5), cancellationToken);
+        }
+        catch (UnknownOutcomeException unknown)
+        {
+            // Returns if the command took effect. Throws RejectedException if it didn't.
+            await node.ResolveAsync(unknown.Write, cancellation: cancellationToken);
+        }
+    }
+
+    public static async Task<WriteResult> RetryAsync(GraftGroup group)
+    {
+        ulong session = await group.OpenSessionAsync(lifetime: TimeSpan.FromMinutes(10));
+        var options = new WriteOptions { Session = session, Sequence = 1 };
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await group.WriteAsync(Shard.Put("color", "green"), options);
+            }
+            catch (UnknownOutcomeException) when (attempt < 5)
+            {
+                // The retry has the same sequence number, so the command is applied at most once.
+            }
+        }
+    }
+
+    public static async Task ReadAsync(IRaftNode<Counter, Add, long> node)
+    {
+        long current = await node.ReadAsync(counter => counter.Total);
+        long recent = await node.ReadAsync(counter => counter.Total, ReadConsistency.Bounded(TimeSpan.FromSeconds(5)));
+    }
+
+    public static async Task ReadOwnWriteAsync(IRaftNode<Counter, Add, long> node)
+    {
+        WriteResult<long> written = await node.WriteAsync(new Add(5));
+        long total = await node.ReadAsync(counter => counter.Total, ReadConsistency.AtLeast(written.Index));
+    }
+
+    public static async Task ReadCopyAsync(IRaftNode<Bank, BankCommand, Receipt> node)
+    {
+        // Wrong: the caller enumerates the keys while Apply adds accounts.
+        IEnumerable<string> live = await node.ReadAsync(bank => bank.Balances.Keys);
+
+        // Right: the delegate makes a copy while no command is running.
+        string[] accounts = await node.ReadAsync(bank => bank.Balances.Keys.ToArray());
+    }
+
+    public static async Task SnapshotAsync(GraftGroup group)
+    {
+        EntryId last = await group.TakeSnapshotAsync();
+        Console.WriteLine($"The snapshot contains the log up to index {last.Index}.");
+    }
+
+    public static async Task ExplainAsync(RaftNode<Counter, Add, long> counter)
+    {
+        GraftNode node = await counter.StartedAsync();
+        GraftGroup group = node.Group();
+        Console.WriteLine((await node.StatusAsync()).Explain());
+    }
+
+    public static async Task RemoveAsync(GraftGroup group, NodeId id)
+    {
+        MembersView members = await group.Roster.ListAsync();
+        var request = new MembersRequest(MembershipChange.None.Remove(id), members.Index);
+        MembersPlan plan = await group.Roster.PlanAsync(request);
+        if (plan.IsRefused)
+        {
+            throw plan.ToException();
+        }
+
+        await group.Roster.ChangeAsync(request);
+    }
+
+    public static async Task LeadAsync(GraftGroup group, Func<CancellationToken, Task> doWork, CancellationToken stop)
+    {
+        while (true)
+        {
+            CancellationToken leadership = await group.LeadAsync(stop);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(leadership, stop);
+            try
+            {
+                await doWork(linked.Token);
+                return;
+            }
+            catch (OperationCanceledException) when (leadership.IsCancellationRequested)
+            {
+                // This node is no longer the leader. Wait until it leads again.
+            }
+        }
+    }
+
+    public static async Task TransferAsync(GraftGroup group, NodeId target)
+    {
+        TransferResult result = await group.TransferLeadershipAsync(target);
+        if (result.Outcome != TransferOutcome.Succeeded)
+        {
+            Console.WriteLine($"{target} didn't become the leader: {result.Outcome}");
+        }
+    }
+}
