@@ -66,11 +66,18 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     bool IExecutingStateMachine.NeedsIndex(ReadOnlyMemory<byte> command) => SqlExecutors.NeedsIndex(command);
 
-    ValueTask<ICommandExecutor> IExecutingStateMachine.OpenExecutorAsync(ExecutionId last, int partBytesMax)
+    ValueTask<ICommandExecutor> IExecutingStateMachine.OpenExecutorAsync(ExecutionId last, int partBytesMax) =>
+        SqlExecutors.OpenAsync(
+            CreateExecutorHost(Replica is EffectsReplica effects ? effects.PinForExecutor : null),
+            last,
+            partBytesMax
+        );
+
+    private ExecutorHost CreateExecutorHost(Func<ExecutorPin>? pin)
     {
         IReplica replica = Replica;
         var effects = replica as EffectsReplica;
-        var host = new ExecutorHost
+        return new ExecutorHost
         {
             Engines = EngineConfig.Engines,
             Engine = EngineConfig.Current,
@@ -81,11 +88,10 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             Inline = _services.Options.Inline,
             Time = _services.Time,
             Space = _services.Space,
-            Pin = effects is null ? null : effects.PinForExecutor,
+            Pin = pin,
             OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,
             Observer = _services.Options.Observer,
         };
-        return SqlExecutors.OpenAsync(host, last, partBytesMax);
     }
 
     async ValueTask IExecutingStateMachine.StagePartAsync(int number, ReadOnlyMemory<byte> part) =>
@@ -93,12 +99,22 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     async ValueTask IExecutingStateMachine.DiscardPartsAsync() => await _services.Writer.RunAsync(RollBack);
 
-    // Patching pages needs little stack and less time than waking the writer thread.
-    async ValueTask<bool> IExecutingStateMachine.ApplyEffectsAsync(AppliedEffects effects) =>
-        await _services.Writer.RunShortAsync(
+    async ValueTask<bool> IExecutingStateMachine.ApplyEffectsAsync(AppliedEffects effects)
+    {
+        bool isObserved = _reexecutor is not null && await _reexecutor.ObserveAsync(effects);
+
+        // Patching pages needs little stack and less time than waking the writer thread.
+        bool mustCommit = await _services.Writer.RunShortAsync(
             static call => call.Machine.EffectsTarget().Apply(call.Effects),
             (Machine: this, Effects: effects)
         );
+        return mustCommit || isObserved;
+    }
+
+    private Reexecutor? CreateReexecutor() =>
+        _services.Options.Observer is { } observer
+            ? new(observer, () => ((EffectsReplica)Replica).PinForExecutor(), CreateExecutorHost)
+            : null;
 
     // Before the switch, effects go to the replica that will succeed the statement replica.
     private EffectsReplica EffectsTarget() => (EffectsReplica)ReplicaFor(ReplicationMode.Effects);

@@ -18,6 +18,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     private const int CopyBytes = 1024 * 1024;
 
     private readonly ReplicaServices _services;
+    private readonly Reexecutor? _reexecutor;
     private volatile IReplica? _replica;
 
     // A replica of the other mode that is receiving a state, and takes over when that state is committed.
@@ -57,6 +58,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         }
 
         _services = new ReplicaServices(options, () => _replica);
+        _reexecutor = CreateReexecutor();
         Remote = new RemoteCalls(Transactions, _services.Queries, new PagedResults(Transactions.NewId, _services.Time));
     }
 
@@ -234,6 +236,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             await Replica.CommitAsync(commit);
         }
 
+        if (_reexecutor is not null)
+        {
+            await _reexecutor.VerifyAsync();
+        }
+
         // The file from before the switch is kept only until a snapshot contains the new state.
         if (_isRestored)
         {
@@ -383,6 +390,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         _disposed = true;
         Abandon();
         await EndTransactionsAsync();
+        if (_reexecutor is not null)
+        {
+            await _reexecutor.DisposeAsync();
+        }
+
         await _services.Writer.RunAsync(() =>
         {
             _successor?.Dispose();

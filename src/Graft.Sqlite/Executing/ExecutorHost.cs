@@ -42,6 +42,6 @@ internal sealed class ExecutorHost
     /// </summary>
     internal Func<SqliteConnection>? OpenStatementReader { get; init; }
 
-    /// <summary>Observes the executor's connection, in tests.</summary>
+    /// <summary>Observes the executor's connection, in a replay or a test.</summary>
     internal IWriterObserver? Observer { get; init; }
 }

@@ -41,30 +41,56 @@ internal static class FreePages
 
         if (!changed.Contains(1))
         {
-            RemoveLeaves(changes.Before, changed, before);
+            changed.ExceptWith(ReadLeaves(changes.Before).TakeWhile(_ => changed.Count > 0));
         }
 
         return changed.Count == 0;
     }
 
+    /// <summary>Returns whether two databases are the same apart from the contents of free pages.</summary>
+    internal static bool AreAllThatDiffer(IPageSource one, IPageSource other)
+    {
+        if (one.PageCount != other.PageCount)
+        {
+            return false;
+        }
+
+        // A checksum is the sum of the pages' hashes.
+        byte[] buffer = new byte[PageSize];
+        ulong difference = unchecked(one.Checksum - other.Checksum);
+        foreach (uint page in ReadLeaves(one).Where(page => page > 1 && page <= one.PageCount))
+        {
+            difference = unchecked(difference - one.Read(page, buffer) + other.Read(page, buffer));
+            if (difference == 0)
+            {
+                break;
+            }
+        }
+
+        return difference == 0;
+    }
+
     /// <summary>Empties the freelist. The pages that were free stay unused until the file is replaced.</summary>
     internal static void Abandon(IPageFile file) => file.Modify(1).Slice(FirstTrunkAt, 2 * sizeof(uint)).Clear();
 
-    private static void RemoveLeaves(IPageSource file, HashSet<uint> pages, Span<byte> buffer)
+    private static IEnumerable<uint> ReadLeaves(IPageSource file)
     {
+        byte[] buffer = new byte[PageSize];
         file.Read(1, buffer);
-        uint trunk = BinaryPrimitives.ReadUInt32BigEndian(buffer[FirstTrunkAt..]);
+        uint trunk = NumberAt(FirstTrunkAt);
 
         // A damaged list may contain a cycle.
-        for (uint left = file.PageCount; left > 0 && pages.Count > 0 && trunk > 1 && trunk <= file.PageCount; left--)
+        for (uint left = file.PageCount; left > 0 && trunk > 1 && trunk <= file.PageCount; left--)
         {
             file.Read(trunk, buffer);
-            trunk = BinaryPrimitives.ReadUInt32BigEndian(buffer);
-            uint leaves = Math.Min(BinaryPrimitives.ReadUInt32BigEndian(buffer[sizeof(uint)..]), LeavesMax);
+            trunk = NumberAt(0);
+            uint leaves = Math.Min(NumberAt(sizeof(uint)), LeavesMax);
             for (int leaf = 0; leaf < leaves; leaf++)
             {
-                pages.Remove(BinaryPrimitives.ReadUInt32BigEndian(buffer[(LeavesAt + (leaf * sizeof(uint)))..]));
+                yield return NumberAt(LeavesAt + (leaf * sizeof(uint)));
             }
         }
+
+        uint NumberAt(int offset) => BinaryPrimitives.ReadUInt32BigEndian(buffer.AsSpan(offset));
     }
 }

@@ -27,6 +27,9 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         _corruption = new CorruptionCheck(OpenToCheck, host.Time);
     }
 
+    /// <summary>The database after the last execution. Readable only while the version beneath is pinned.</summary>
+    internal IPageSource Pages => _pages.Overlay;
+
     protected override void Prepare() => _pages.Refresh();
 
     protected override void Pause() => _pages.Unpin();
@@ -154,9 +157,24 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             | (connection.EngineConfig.TakeRefusal() ? EffectsTraits.RejectsEngine : EffectsTraits.None);
         return _deltas.Write(id, result, traits) with
         {
-            OmitsCommand = kind is SqlCommandKind.LoadPiece or SqlCommandKind.Part,
+            OmitsCommand = kind == SqlCommandKind.LoadPiece && IsBinaryChunk(command),
             EndsExecutor = batch.Successor is not null,
         };
+    }
+
+    // A search of the archive needs the SQL in scripts and request parts. Unlike a database file, SQL has no zero
+    // bytes.
+    private static bool IsBinaryChunk(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body);
+            return Upload.ReadPiece(body).Bytes.Span.Contains((byte)0);
+        }
+        catch (SqlFormatException)
+        {
+            return false;
+        }
     }
 
     private ExecutorConnection Open(IPageFile file)

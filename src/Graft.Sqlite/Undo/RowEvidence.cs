@@ -13,11 +13,11 @@ internal sealed class RowEvidence(UndoDatabase database, ComparedTable table, Wr
     private readonly TableHistory? _later = history.Later(table.Name);
     private HashSet<long>? _renumbered;
 
-    /// <summary>Why the current table isn't the one that the write changed; null if it may be.</summary>
+    /// <summary>Why the current table may not be the one that the write changed; null if nothing suggests so.</summary>
     internal string? Replacement =>
         history.IsLoaded ? "the database was replaced by a load or a restore"
         : _later?.Creations.All(history.IsUndo) == false ? "the table was dropped or renamed later, and created again"
-        : null;
+        : history.Unobserved;
 
     /// <summary>Whether all that the write did to the table is known.</summary>
     internal bool CoversWrite => _write is { IsTruncated: false };

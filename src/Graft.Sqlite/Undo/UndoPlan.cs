@@ -89,8 +89,8 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
         foreach (UndoTablePlan table in tables.Where(static table => table.Updated > 0))
         {
             table.Omit(
-                "the writes during the undo didn't reach the archive in time, so a write that stored the same "
-                    + "values again may have been reverted"
+                "the writes during the undo didn't reach the archive in time or can't be replayed, so a write that "
+                    + "stored the same values again may have been reverted"
             );
         }
     }

@@ -152,7 +152,7 @@ internal sealed class UndoPlanner
 
     private IEnumerable<string> ListAssumptions()
     {
-        if (!_history.IsComplete && Rows.Any())
+        if (_history is { IsComplete: false, Unobserved: null } && Rows.Any())
         {
             yield return "rows with the same key and similar values are the same rows, because some later writes "
                 + "are not in the archive, can't be replayed, or keep conflicting with the undo";

@@ -27,7 +27,13 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
     internal bool IsCurrent { get; set; }
 
     /// <summary>Whether every entry from the write up to the current database was observed.</summary>
-    internal bool IsComplete => IsCurrent && !_hasGap;
+    internal bool IsComplete => IsCurrent && !_hasGap && Unobserved is null;
+
+    /// <summary>
+    /// Why the first entry that was applied without evidence has none; null if there is no such entry. That entry may
+    /// have written any row.
+    /// </summary>
+    internal string? Unobserved { get; private set; }
 
     /// <summary>Whether the write or a later entry replaced the whole database.</summary>
     internal bool IsLoaded { get; private set; }
@@ -40,6 +46,11 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
 
     /// <summary>The number of later entries that ran the script of an undo, even if it was rolled back.</summary>
     internal int UndoCount => _undos.Count;
+
+    public bool Observes(LogIndex index) => index >= write && Unobserved is null;
+
+    public void Missed(LogIndex index, string reason) =>
+        Unobserved ??= $"the log doesn't show which rows entry {index.Value} wrote, because {reason}";
 
     public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema)
     {

@@ -9,6 +9,14 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal interface IWriterObserver
 {
+    /// <summary>Whether an entry matters. Under effects replication, only such entries run.</summary>
+    bool Observes(LogIndex index);
+
+    /// <summary>Called if the reports about an entry are missing, or may not be what happened on the leader.</summary>
+    /// <param name="index">The entry.</param>
+    /// <param name="reason">A clause that says why.</param>
+    void Missed(LogIndex index, string reason);
+
     /// <summary>Called before an entry runs.</summary>
     /// <returns>Whether all statements must be compiled again, so that <see cref="Compiled"/> reports them.</returns>
     bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema);

@@ -11,6 +11,10 @@ internal sealed class ActionObserver : IWriterObserver
     /// <summary>Also runs for each changed row.</summary>
     internal Action? AtRow { get; set; }
 
+    public bool Observes(LogIndex index) => false;
+
+    public void Missed(LogIndex index, string reason) { }
+
     public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema)
     {
         AtAnyPoint?.Invoke();

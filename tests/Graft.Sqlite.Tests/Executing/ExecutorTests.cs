@@ -182,13 +182,15 @@ public sealed class ExecutorTests
     }
 
     [Fact]
-    public async Task The_entry_of_an_upload_chunk_omits_the_command()
+    public async Task Only_the_entry_of_a_binary_upload_chunk_omits_the_command()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
         await SnapshotTests.SendAsync(database, new byte[100]);
 
         Assert.True(database.Leader.LastApplied.OmitsCommand);
+        await SnapshotTests.SendAsync(database, "SELECT 1"u8.ToArray());
+        Assert.False(database.Leader.LastApplied.OmitsCommand);
     }
 
     [Fact]

@@ -11,6 +11,9 @@ internal sealed unsafe class UndoFiles : IDisposable
     private readonly bool _enforcesKeys;
 
     private readonly Dictionary<ulong, WriteHistory> _histories = [];
+    private readonly ObservedReplay? _replay;
+    private readonly Random? _random;
+    private int _writesBeforeSwitch = int.MaxValue;
     private GCHandle _self;
     private ulong _index;
 
@@ -33,6 +36,17 @@ internal sealed unsafe class UndoFiles : IDisposable
         }
     }
 
+    /// <summary>Creates the files of a generated case.</summary>
+    internal UndoFiles(UndoEvidence evidence, int seed, bool enforcesKeys = true)
+        : this(enforcesKeys, isObserved: evidence == UndoEvidence.Hooks)
+    {
+        if (evidence == UndoEvidence.Replay)
+        {
+            _replay = Completed(ObservedReplay.OpenAsync(_histories.Values, enforcesKeys));
+            _random = new Random(~seed);
+        }
+    }
+
     internal SqliteConnection Live { get; }
 
     /// <summary>The index of the next log entry.</summary>
@@ -44,6 +58,7 @@ internal sealed unsafe class UndoFiles : IDisposable
     public void Dispose()
     {
         Live.Dispose();
+        Assert.True(_replay?.DisposeAsync().AsTask().IsCompletedSuccessfully ?? true);
         if (_self.IsAllocated)
         {
             _self.Free();
@@ -57,7 +72,13 @@ internal sealed unsafe class UndoFiles : IDisposable
     {
         string before = Copy($"before{entry}");
         var history = new WriteHistory(new LogIndex(entry)) { IsCurrent = true };
-        if (_self.IsAllocated)
+        if (_replay is { Node.ReplicatesEffects: false })
+        {
+            // Half of the cases switch before the mistake.
+            _writesBeforeSwitch = Math.Max(0, _random!.Next(-6, 8));
+        }
+
+        if (_self.IsAllocated || _replay is not null)
         {
             (_index, _histories[entry]) = (entry - 1, history);
         }
@@ -65,6 +86,8 @@ internal sealed unsafe class UndoFiles : IDisposable
         write();
         history.Follow(before, Copy($"after{entry}"), library: null, TestContext.Current.CancellationToken);
     }
+
+    internal WriteHistory HistoryOf(ulong entry) => _histories[entry];
 
     internal UndoPlan Plan(ulong entry = 7, long bytesMax = long.MaxValue)
     {
@@ -97,6 +120,26 @@ internal sealed unsafe class UndoFiles : IDisposable
     internal string? TryWrite(ReadOnlySpan<byte> sql)
     {
         _index++;
+        string? error = TryWriteLive(sql);
+        if (_replay is { } replay && !sql.IsEmpty)
+        {
+            if (_writesBeforeSwitch-- == 0)
+            {
+                Assert.True(replay.SwitchAsync(_index).IsCompletedSuccessfully);
+            }
+
+            // The leader sometimes starts with empty caches, as after an election.
+            Assert.True(_random!.Next(4) > 0 || replay.Node.Leader.DisposeAsync().AsTask().IsCompletedSuccessfully);
+            string? replicated = Completed(replay.WriteAsync(sql.ToArray(), _index));
+            Assert.True(error is null == replicated is null, $"SQLite: {error}; the node: {replicated}");
+            Assert.All(_histories.Values, static history => Assert.Null(history.Unobserved));
+        }
+
+        return error;
+    }
+
+    private string? TryWriteLive(ReadOnlySpan<byte> sql)
+    {
         Observe(history => history.BeginEntry(new LogIndex(_index), SchemaObject.ReadAll(Live)));
         try
         {
@@ -175,7 +218,17 @@ internal sealed unsafe class UndoFiles : IDisposable
             History = _histories.GetValueOrDefault(entry) ?? new(default),
         };
 
-    private void Observe(Action<WriteHistory> report) => _histories.Values.ToList().ForEach(report);
+    private void Observe(Action<WriteHistory> report)
+    {
+        if (_self.IsAllocated)
+        {
+            _histories.Values.ToList().ForEach(report);
+        }
+    }
+
+#pragma warning disable VSTHRD002 // The databases run inline, so their tasks have completed.
+    private static T Completed<T>(Task<T> task) => task.GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
 
     private string PathOf(string name) => Path.Combine(_root, $"{name}.db");
 

@@ -15,37 +15,38 @@ public sealed class UndoOwnershipPropertyTests
     private const string Members = "SELECT u.name||' in '||t.name, m.role FROM m JOIN u ON u.id=m.u JOIN t ON t.id=m.t";
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void No_row_changes_its_owner_or_gets_the_values_of_another_owner(bool isObserved)
+    [InlineData(UndoEvidence.None)]
+    [InlineData(UndoEvidence.Hooks)]
+    [InlineData(UndoEvidence.Replay)]
+    public void No_row_changes_its_owner_or_gets_the_values_of_another_owner(UndoEvidence evidence)
     {
-        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(15, 250);
+        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES")
+            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 15, 250);
         int first = UndoPropertyTests.Setting("GRAFT_UNDO_SEED") ?? 1;
 
         string[] findings =
         [
-            .. Enumerable.Range(first, count).Select(seed => Run(seed, isObserved)).OfType<string>().Take(4),
+            .. Enumerable.Range(first, count).Select(seed => Run(seed, evidence)).OfType<string>().Take(4),
         ];
 
         Assert.True(findings.Length == 0, string.Join("\n\n", findings));
     }
 
-    [Fact]
-    public void The_log_tells_apart_parents_with_equal_values()
+    [Theory]
+    [InlineData(UndoEvidence.Hooks)]
+    [InlineData(UndoEvidence.Replay)]
+    public void The_log_tells_apart_parents_with_equal_values(UndoEvidence evidence)
     {
-        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(15, 250);
+        int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES")
+            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 15, 250);
 
         string[] findings =
         [
-            .. Enumerable
-                .Range(1, count)
-                .Select(static seed => RunWithTwins(seed, isObserved: true))
-                .OfType<string>()
-                .Take(4),
+            .. Enumerable.Range(1, count).Select(seed => RunWithTwins(seed, evidence)).OfType<string>().Take(4),
         ];
 
         Assert.True(findings.Length == 0, string.Join("\n\n", findings));
-        Assert.Contains(Enumerable.Range(1, 50), static seed => RunWithTwins(seed, isObserved: false) is not null);
+        Assert.Contains(Enumerable.Range(1, 50), static seed => RunWithTwins(seed, UndoEvidence.None) is not null);
     }
 
     [Fact]
@@ -53,10 +54,10 @@ public sealed class UndoOwnershipPropertyTests
 
     // Users differ only in a flag that later writes change. Each
     // member row of an original user must be restored exactly if that user still exists.
-    private static string? RunWithTwins(int seed, bool isObserved)
+    private static string? RunWithTwins(int seed, UndoEvidence evidence)
     {
         var random = new Random(seed);
-        using var files = new UndoFiles(isObserved: isObserved);
+        using var files = new UndoFiles(evidence, seed);
         var log = new StringBuilder();
         Write(
             $"CREATE TABLE u(id INTEGER PRIMARY KEY{(random.Next(3) == 0 ? " AUTOINCREMENT" : "")}, kind DEFAULT 0);"
@@ -99,10 +100,10 @@ public sealed class UndoOwnershipPropertyTests
         }
     }
 
-    private static string? Run(int seed, bool isObserved = false)
+    private static string? Run(int seed, UndoEvidence evidence = UndoEvidence.None)
     {
-        using var files = new UndoFiles(isObserved: isObserved);
-        var history = new History(new Random(seed), files, isObserved);
+        using var files = new UndoFiles(evidence, seed);
+        var history = new History(new Random(seed), files, evidence != UndoEvidence.None);
         try
         {
             history.Run();

@@ -11,16 +11,17 @@ namespace Graft.Sqlite.Tests;
 public sealed class UndoPropertyTests
 {
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void An_undo_does_what_its_plan_shows_and_keeps_every_later_write(bool isObserved)
+    [InlineData(UndoEvidence.None)]
+    [InlineData(UndoEvidence.Hooks)]
+    [InlineData(UndoEvidence.Replay)]
+    public void An_undo_does_what_its_plan_shows_and_keeps_every_later_write(UndoEvidence evidence)
     {
-        int count = Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(25, 400);
+        int count = Setting("GRAFT_UNDO_CASES") ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 25, 400);
         int first = Setting("GRAFT_UNDO_SEED") ?? 1;
 
         string[] findings =
         [
-            .. Enumerable.Range(first, count).Select(seed => Run(seed, isObserved)).OfType<string>().Take(3),
+            .. Enumerable.Range(first, count).Select(seed => Run(seed, evidence)).OfType<string>().Take(3),
         ];
 
         Assert.True(findings.Length == 0, string.Join("\n\n", findings));
@@ -40,7 +41,7 @@ public sealed class UndoPropertyTests
     [InlineData(516)]
     [InlineData(6841)]
     public void A_later_statement_can_exclude_the_changed_rows_of_a_table_without_rowids(int seed) =>
-        Assert.Null(Run(seed, isObserved: true));
+        Assert.Null(Run(seed, UndoEvidence.Hooks));
 
     [Fact]
     public void A_second_undo_can_renumber_a_row_that_the_first_one_skipped() => Assert.Null(Run(45));
@@ -49,11 +50,11 @@ public sealed class UndoPropertyTests
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
     // Returns the finding, with the SQL that reproduces it.
-    private static string? Run(int seed, bool isObserved = false)
+    private static string? Run(int seed, UndoEvidence evidence = UndoEvidence.None)
     {
         var random = new Random(seed);
         bool enforcesKeys = random.Next(5) > 0;
-        using var files = new UndoFiles(enforcesKeys, isObserved);
+        using var files = new UndoFiles(evidence, seed, enforcesKeys);
         var workload = new UndoWorkload(random, files, enforcesKeys);
         try
         {

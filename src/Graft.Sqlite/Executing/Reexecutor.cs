@@ -1,0 +1,179 @@
+using Graft.Pages;
+using Graft.Storage;
+
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Shows an observer what the commands of a replay did under effects replication, where applying an entry runs no SQL.
+/// Each logged command is executed again on a private overlay (docs/internals/sqlite-effects.md, "Evidence for an
+/// undo").
+/// </summary>
+/// <remarks>
+/// The replayed database changes only through the logged effects. The observer is told of every entry whose second
+/// execution doesn't reproduce them.
+/// </remarks>
+/// <param name="observer">The observer.</param>
+/// <param name="pin">Pins the newest committed version.</param>
+/// <param name="createHost">Creates the host of an executor that reads the versions which a function returns.</param>
+internal sealed class Reexecutor(
+    IWriterObserver observer,
+    Func<ExecutorPin> pin,
+    Func<Func<ExecutorPin>, ExecutorHost> createHost
+) : IAsyncDisposable
+{
+    private const int PartBytes = 64 << 10;
+
+    private byte[]? _discardedPart;
+    private OverlayExecutor? _executor;
+    private ExecutionId _lastApplied;
+    private ExecutionId _lastExecuted;
+    private ExecutorPin? _before;
+    private AppliedAt _at;
+
+    /// <summary>Observes an entry whose effects are about to be applied.</summary>
+    /// <returns>Whether the effects must be committed before the next entry.</returns>
+    internal async ValueTask<bool> ObserveAsync(AppliedEffects applied)
+    {
+        (ExecutionId previous, _lastApplied, _at) = (_lastApplied, applied.Id, applied.At);
+        if (!observer.Observes(_at.Index))
+        {
+            return false;
+        }
+
+        (PageChange change, ReplacementCause cause, bool changesSettings) = Describe(applied.Effects.Span);
+
+        // The leader may have refused the command because executing it crashed the process.
+        if (change == PageChange.None && SqlAnswerCodec.FindFailure(applied.Result) is { Item: SqlFailure.OfRequest })
+        {
+            return true;
+        }
+
+        // Neither settings nor the chunks of an uploaded database change a client's rows.
+        if (changesSettings || applied.Command.IsEmpty)
+        {
+            await CloseAsync();
+            Report(cause);
+            return true;
+        }
+
+        _before = pin();
+        string? failure =
+            previous != default && previous != _before.Value.Last
+                ? "the replay had not committed the preceding entry"
+                : await ExecuteAsync(applied);
+        if (failure is not null)
+        {
+            await MissAsync(failure);
+        }
+
+        return true;
+    }
+
+    /// <summary>Compares the last execution with the logged effects. Call after each commit.</summary>
+    internal async ValueTask VerifyAsync()
+    {
+        if (_before is null)
+        {
+            return;
+        }
+
+        ExecutorPin after = pin();
+        using IDisposable lease = after.Lease;
+        IPageSource executed = _executor!.Pages;
+        if (executed.PageCount == after.Pages.PageCount && executed.Checksum == after.Pages.Checksum)
+        {
+            Unpin();
+        }
+        else if (FreePages.AreAllThatDiffer(after.Pages, executed))
+        {
+            // SQLite may skip writing a page that it frees, unless its cache has spilled the page already
+            // (sqlite3PagerDontWrite in pager.c). The next execution must start from the logged bytes.
+            await CloseAsync();
+        }
+        else
+        {
+            await MissAsync("its command changed other pages than on the leader");
+        }
+    }
+
+    public ValueTask DisposeAsync() => CloseAsync();
+
+    private static (PageChange Change, ReplacementCause Cause, bool ChangesSettings) Describe(ReadOnlySpan<byte> bytes)
+    {
+        var effects = SqlEffects.Read(bytes);
+        return (effects.Change, effects.Cause, effects.ChangesSettings);
+    }
+
+    private void Report(ReplacementCause cause)
+    {
+        if (cause == ReplacementCause.Load)
+        {
+            observer.BeginEntry(_at.Index, []);
+            observer.Loaded();
+        }
+        else if (cause == ReplacementCause.Vacuum)
+        {
+            observer.BeginEntry(_at.Index, []);
+            observer.Vacuumed();
+        }
+    }
+
+    // Returns why the execution proves nothing, or null if its result is the logged one.
+    private async ValueTask<string?> ExecuteAsync(AppliedEffects applied)
+    {
+        try
+        {
+            OverlayExecutor executor = _executor ??= new(createHost(Lend), Lend, _lastExecuted, PartBytes);
+            Execution execution = default;
+            await executor.RunAsync(() =>
+            {
+                execution = executor.Execute(applied.Id, applied.Command, applied.At);
+                while (execution.Parts?.Read(_discardedPart ??= new byte[PartBytes]) > 0) { }
+            });
+            _lastExecuted = applied.Id;
+            bool isSame =
+                applied.Result.Span.SequenceEqual(execution.Result.Span)
+                || applied.Result.Span.SequenceEqual(execution.BriefResult.Span);
+            return isSame && !execution.EndsExecutor ? null : "its command had another result than on the leader";
+        }
+        catch (SqliteLibraryException missing)
+        {
+            return $"it needs the nodes' SQLite library ({missing.RequiredEngine ?? missing.Message})";
+        }
+        catch (RejectedException rejected) when (rejected.Reason == RejectReason.DiskFull)
+        {
+            return "the temporary directory is full";
+        }
+        catch (Exception failure) when (failure is RejectedException or SqliteException or DiskException or IOException)
+        {
+            return failure.Message.TrimEnd('.');
+        }
+    }
+
+    // The version must outlive the executor's work, because the comparison reads the overlay. Its own tag may name an
+    // entry that changed nothing and wasn't executed.
+    private ExecutorPin Lend() => new(_before!.Value.Pages, Stream.Null, _lastExecuted);
+
+    private async ValueTask MissAsync(string reason)
+    {
+        observer.Missed(_at.Index, reason);
+        await CloseAsync();
+    }
+
+    private async ValueTask CloseAsync()
+    {
+        if (_executor is { } executor)
+        {
+            _executor = null;
+            await executor.DisposeAsync();
+        }
+
+        Unpin();
+    }
+
+    private void Unpin()
+    {
+        _before?.Lease.Dispose();
+        _before = null;
+    }
+}
