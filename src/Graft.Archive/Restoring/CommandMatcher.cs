@@ -19,9 +19,13 @@ internal sealed class CommandMatcher(TextPattern pattern)
     // Abandoned requests never end, so the oldest ones are dropped beyond these limits.
     private const long PendingBytesMax = 4L * CommandParts.BytesMax;
     private const int UploadsMax = 256;
+    private const int EndedMax = 4;
 
     private readonly SortedDictionary<long, SortedDictionary<int, ReadOnlyMemory<byte>>> _parts = [];
     private readonly OrderedDictionary<string, (byte[] End, string? Excerpt)> _uploads = new(StringComparer.Ordinal);
+
+    // The matches of requests that have ended. If the last entry of a request is void, the leader appends it again.
+    private readonly OrderedDictionary<long, string> _ended = [];
 
     /// <summary>Searches the next entry.</summary>
     /// <returns>Null if the entry isn't a client's write, or doesn't match.</returns>
@@ -43,7 +47,9 @@ internal sealed class CommandMatcher(TextPattern pattern)
                     AddPart(CommandParts.ReadPart(body));
                     return null;
                 case SqlCommandKind.PartsEnd when _parts.Remove(CommandParts.ReadEnd(body), out var parts):
-                    return MatchParts(parts.Values);
+                    return Remember(CommandParts.ReadEnd(body), MatchParts(parts.Values));
+                case SqlCommandKind.PartsEnd when _ended.TryGetValue(CommandParts.ReadEnd(body), out string? again):
+                    return again;
                 case SqlCommandKind.LoadPiece:
                     AddChunk(Upload.ReadPiece(body));
                     return null;
@@ -140,6 +146,16 @@ internal sealed class CommandMatcher(TextPattern pattern)
         {
             _parts.Remove(_parts.Keys.First());
         }
+    }
+
+    private string? Remember(long request, string? match)
+    {
+        if (match is not null && _ended.TryAdd(request, match) && _ended.Count > EndedMax)
+        {
+            _ended.RemoveAt(0);
+        }
+
+        return match;
     }
 
     private string? MatchParts(IReadOnlyCollection<ReadOnlyMemory<byte>> parts)

@@ -38,6 +38,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     private ArchiveException? _cause;
     private int _attempt;
     private LogIndex? _snapshot;
+    private LogIndex? _ineffective;
 
     /// <summary>Receives the number of snapshot bytes downloaded and the total.</summary>
     internal Action<long, long>? Loading { get; init; }
@@ -57,6 +58,14 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
 
     /// <summary>The last entry read from the archive, or null if a snapshot was enough.</summary>
     internal StoredEntry? Read { get; private set; }
+
+    /// <summary>Whether the last applied entry was void, or its effects were dropped.</summary>
+    internal bool IsLastIneffective => _ineffective == Applied.Index;
+
+    /// <summary>
+    /// Whether the database replicates effects at this point, so that its page checksum was verified.
+    /// </summary>
+    internal bool ReplicatesEffects => _replay is { ReplicatesEffects: true };
 
     /// <summary>Whether the archive ends before the requested time.</summary>
     internal bool IsEnd { get; private set; }
@@ -256,7 +265,12 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         string directory = Path.Join(scratch, $"{++_attempt}");
         Directory.CreateDirectory(directory);
         _skipped = await _skips.ReadAsync(_history!, from?.Last ?? default, cancellation);
-        var options = new ReplayOptions { Until = goal.Time ?? DateTimeOffset.MaxValue, Skipped = _skipped };
+        var options = new ReplayOptions
+        {
+            Until = goal.Time ?? DateTimeOffset.MaxValue,
+            Skipped = _skipped,
+            OnIneffective = entry => _ineffective = entry,
+        };
         string database = Path.Join(directory, "database");
         OfferBundledLibrary(database);
         string file = Path.Join(directory, SnapshotFile);
@@ -355,7 +369,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             foreach (StoredEntry entry in page.TakeWhile(each => each.Id.Index <= Applied.Index))
             {
                 _clock?.Applied(entry);
-                Time = EntryText.TimeOf(entry.Kind, entry.Payload) ?? Time;
+                Time = EffectsEntry.IsPart(entry) ? Time : EntryText.TimeOf(entry.Kind, entry.Payload) ?? Time;
             }
 
             Read = page[^1];

@@ -26,7 +26,8 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
         var pattern = new TextPattern(Text);
         var matcher = new CommandMatcher(pattern);
         var found = new Queue<MatchedWrite>();
-        long count = 0;
+        var matches = new List<LogIndex>();
+        LogIndex? effectsFrom = null;
         DateTimeOffset? firstTime = null;
         using var scan = new LogScan(
             source with
@@ -40,14 +41,21 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
         {
             cancellation.ThrowIfCancellationRequested();
             firstTime ??= EntryText.TimeOf(entry.Kind, entry.Payload);
+
+            // Unless the first execution is the switch, the switch precedes everything that was read.
+            effectsFrom ??=
+                EffectsEntry.HeaderOf(entry) is not { } header ? null
+                : header.Base == default ? entry.Id.Index
+                : LogIndex.Zero;
             if (matcher.Match(entry) is { } write && write.Time >= Since)
             {
+                matches.Add(entry.Id.Index);
                 string text =
                     write.Text.Length <= TextLengthMax
                         ? write.Text
                         : pattern.Excerpt(write.Text, TextLengthMax / 2) ?? $"{write.Text[..TextLengthMax]}…";
                 found.Enqueue(write with { Text = text });
-                if (++count > MatchesMax)
+                if (found.Count > MatchesMax)
                 {
                     found.Dequeue();
                 }
@@ -56,7 +64,15 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
 
         ArchiveException? later = scan.FindLaterWrites(time.GetUtcNow());
         IReadOnlyList<IndexRange> gaps = scan.Gaps;
-        return new([.. found], count, gaps, later, scan.Unread)
+        var fates = new EntryFates(source);
+        await fates.DecideAsync(matches.FindAll(match => match >= effectsFrom), scan.Histories, cancellation);
+        MatchedWrite[] writes =
+        [
+            .. found
+                .Where(write => !fates.Ineffective.Contains(new(write.Index)))
+                .Select(write => write with { IsUncertain = fates.Unknown.Contains(new(write.Index)) }),
+        ];
+        return new(writes, matches.Count(match => !fates.Ineffective.Contains(match)), gaps, later, scan.Unread)
         {
             LateStart = FindLateStart(scan.Histories, firstTime),
         };
@@ -90,7 +106,11 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
 /// <param name="Time">When the leader accepted the write.</param>
 /// <param name="User">The user whose permissions applied, or null if the write was unrestricted.</param>
 /// <param name="Text">The SQL text, followed by the bound values.</param>
-internal sealed record MatchedWrite(ulong Index, DateTimeOffset Time, string? User, string Text);
+internal sealed record MatchedWrite(ulong Index, DateTimeOffset Time, string? User, string Text)
+{
+    /// <summary>Whether the archive can't show that the write took effect.</summary>
+    internal bool IsUncertain { get; init; }
+}
 
 /// <summary>The writes that a search found, and the parts of the log that it couldn't search.</summary>
 /// <param name="Writes">The matches, in log order.</param>
@@ -124,6 +144,14 @@ internal sealed record WriteSearchResult(
             .. Gaps.Select(static gap =>
                 $"Entries {gap.First.Value} to {gap.Last.Value} are missing or unreadable, and were not searched."
             ),
+            .. Writes.Where(static write => write.IsUncertain).Select(static write => write.Index).ToArray()
+                is { Length: > 0 } uncertain
+                ?
+                [
+                    "These entries may not have taken effect, because no readable snapshot and log lead to them: "
+                        + $"{string.Join(", ", uncertain)}.",
+                ]
+                : Array.Empty<string>(),
             .. LaterWrites is { } later
                 ? [$"{later.Message} The newest writes may not have been searched."]
                 : Array.Empty<string>(),

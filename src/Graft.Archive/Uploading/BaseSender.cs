@@ -8,6 +8,7 @@ internal sealed class BaseSender(
     ArchiveLocation archive,
     IArchivedGroup group,
     NodeId node,
+    DamageWatch damage,
     TimeProvider time,
     Uptime clock
 )
@@ -23,6 +24,9 @@ internal sealed class BaseSender(
     internal FailureTracker Failures { get; } = new();
 
     internal RepairBackoff Backoff { get; } = new(clock);
+
+    /// <summary>When the last upload completed, by the monotonic clock.</summary>
+    internal TimeSpan? SentAt { get; private set; }
 
     /// <summary>Whether a node uploaded a base snapshot. The upload ID starts with a hash of the node's ID.</summary>
     internal static bool IsFrom(BaseName name, NodeId node) => name.Upload >> 32 == HashOf(node);
@@ -101,6 +105,15 @@ internal sealed class BaseSender(
             return null;
         }
 
+        // Retention keeps the last base snapshot and the log after it, so never let a damaged one take that place.
+        if (damage.Inspect(snapshot))
+        {
+            throw new ArchiveException(
+                ArchiveError.Failed,
+                "The database is damaged, so the archive keeps its last intact base snapshot instead."
+            );
+        }
+
         EntryId last = snapshot.Snapshot.Last;
         var name = BaseName.Create(archive.Cluster, group.Id, epoch, last, await FindTimeAsync(snapshot, cancellation));
         name = name with { Upload = (HashOf(node) << 32) | (name.Upload & uint.MaxValue) };
@@ -126,6 +139,7 @@ internal sealed class BaseSender(
             }
         }
 
+        SentAt = clock.Now;
         return new(name, parts, snapshot.FileBytes, upload.Stored);
     }
 

@@ -25,6 +25,9 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
     /// <summary>The last entry that switches to another SQLite library, or zero if there is none.</summary>
     internal LogIndex LibraryChange { get; init; }
 
+    /// <summary>The last entry that switches from statements to effects, or zero if there is none.</summary>
+    internal LogIndex Switch { get; init; }
+
     /// <summary>The entries that this object's skip instructions refer to.</summary>
     internal IReadOnlyList<LogIndex> Skipped { get; init; } = [];
 
@@ -108,12 +111,17 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
         var skipped = new List<LogIndex>();
         DateTimeOffset? firstTime = null;
         LogIndex libraryChange = default;
+        LogIndex switchEntry = default;
         while (await log.ReadAsync(cancellation) is { } entry)
         {
             if (log.Run.Group == group.Id && log.Run.Epoch == epoch)
             {
                 firstTime ??= EntryText.TimeOf(entry.Kind, entry.Payload);
-                libraryChange = group.ChangesLibrary(entry) ? entry.Id.Index : libraryChange;
+
+                // Any library can apply effects.
+                bool needsLibrary = group.ChangesLibrary(entry) && EffectsEntry.HeaderOf(entry) is null;
+                libraryChange = needsLibrary ? entry.Id.Index : libraryChange;
+                switchEntry = EffectsEntry.EndsStatements(entry) ? entry.Id.Index : switchEntry;
                 if (LogReplay.SkippedBy(entry) is { } index)
                 {
                     skipped.Add(index);
@@ -132,6 +140,7 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
             OfLaterEpochs = [.. log.Runs.Where(run => run.Group == group.Id && run.Epoch.Value > epoch.Value)],
             FirstTime = firstTime,
             LibraryChange = libraryChange,
+            Switch = switchEntry,
             Skipped = skipped,
         };
     }

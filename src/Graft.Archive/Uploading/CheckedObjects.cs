@@ -170,7 +170,7 @@ internal sealed class CheckedObjects(ArchiveLocation archive, IArchivedGroup gro
     private bool IsTail(string name) => name.StartsWith(ObjectName.OfTails(archive.Cluster), StringComparison.Ordinal);
 
     private bool IsSaved(CheckedObject each) =>
-        each is { Error: null, CurrentKeyError: null, LibraryChange.Value: 0, Skipped.Count: 0 }
+        each is { Error: null, CurrentKeyError: null, LibraryChange.Value: 0, Switch.Value: 0, Skipped.Count: 0 }
         && !IsTail(each.Listed.Name);
 
     private void Add(CheckedObject read)

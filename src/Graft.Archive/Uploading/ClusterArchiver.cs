@@ -113,7 +113,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
     /// <summary>Returns the restore points of a group that this node has verified, or null if there are none.</summary>
     internal RestorableState? FindRestorable(IArchivedGroup group) =>
-        Volatile.Read(ref _refused) is null ? UpkeepOf(group).Verifier.Restorable : null;
+        Volatile.Read(ref _refused) is null && UpkeepOf(group) is { Damage.Trouble: null } upkeep
+            ? upkeep.Verifier.Restorable
+            : null;
 
     /// <summary>Returns the errors for a group's objects that this node has found corrupt.</summary>
     internal IReadOnlyList<ArchiveException> FindDamaged(IArchivedGroup group) => UpkeepOf(group).Verifier.Damaged;

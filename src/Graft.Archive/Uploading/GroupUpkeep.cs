@@ -36,12 +36,15 @@ internal sealed class GroupUpkeep
         var clock = new Uptime(time);
         (_archive, _time, _resends) = (archive, time, new(clock));
         Verifier = new(archive, group, node, options, clock);
-        Bases = new(archive, group, node, time, clock);
+        Damage = new(group, clock);
+        Bases = new(archive, group, node, Damage, time, clock);
         Maintenance = new(archive, group, retentionFloor, Verifier, Bases, options.Retention, time, clock);
         Heartbeats = new(archive, group, time, clock);
     }
 
     internal GroupVerifier Verifier { get; }
+
+    internal DamageWatch Damage { get; }
 
     internal BaseSender Bases { get; }
 
@@ -58,7 +61,8 @@ internal sealed class GroupUpkeep
 
     /// <summary>The problem to alert on, and when it began.</summary>
     internal (DateTimeOffset Since, string Why)? Trouble =>
-        (Verifier.Trouble, Bases.Failures.Now) switch
+        Damage.Trouble
+        ?? (Verifier.Trouble, Bases.Failures.Now) switch
         {
             ({ } found, { } failure) => (found.Since, $"{found.Why} {failure.Why}"),
             (null, { } failure) when _time.GetUtcNow() - failure.Since >= BaseGracePeriod => (
@@ -80,10 +84,19 @@ internal sealed class GroupUpkeep
     /// <param name="cancellation">Cancels the repair.</param>
     internal async Task RepairAsync(bool mayRepair, bool isUploading, Action onLoss, CancellationToken cancellation)
     {
+        await Damage.PollAsync(cancellation);
         if (Verifier.Problem is not { } problem)
         {
             _isLossCounted &= Verifier.HasFailed;
-            if (!Maintenance.IsBaseDue)
+            if (Verifier.CrossesSwitch)
+            {
+                // The chain is restorable, but only with the nodes' SQLite library. Let a round see the last upload.
+                if (mayRepair && !(Verifier.CheckedAt <= Bases.SentAt) && !Verifier.SeesUpload)
+                {
+                    await Bases.TrySendAsync(cancellation);
+                }
+            }
+            else if (!Maintenance.IsBaseDue)
             {
                 Bases.Failures.Succeed();
                 if (Verifier.HealthyFor >= StableTime)

@@ -116,6 +116,11 @@ internal sealed class GroupVerifier
     /// <summary>Whether a round has ended, and found the newest objects under no other key than this node's.</summary>
     internal bool SharesKey => _findings is { HasRun: true, HasOtherKey: false };
 
+    /// <summary>
+    /// Whether a restore of the newest point would replay statements from before the switch to effects.
+    /// </summary>
+    internal bool CrossesSwitch => _findings.CrossesSwitch;
+
     /// <summary>Whether some node has recently added parts to an unfinished base snapshot.</summary>
     internal bool SeesUpload => _clock.Now - _findings.UploadSeenAt < OutagePatience;
 
@@ -233,6 +238,7 @@ internal sealed class GroupVerifier
             HasOtherKey = chain
                 .Data.Concat(listing.Tails.TakeLast(1).Select(static tail => tail.Name))
                 .Any(name => _checks.Find(name) is { HasOtherKey: true } or { CurrentKeyError: not null }),
+            CrossesSwitch = chain.Data.Any(name => _checks.Find(name)?.Switch > chain.BaseLast),
             UploadSeenAt = HasUploadAdvanced(listing, chain) && before.HasRun ? now : before.UploadSeenAt,
             Damaged = [.. _checks.Damaged.Select(static each => each.Error!).Where(IsCorruption)],
         };
@@ -440,6 +446,7 @@ internal sealed class GroupVerifier
         internal DateTimeOffset? Since { get; init; }
         internal ChainStart? Start { get; init; }
         internal bool HasOtherKey { get; init; }
+        internal bool CrossesSwitch { get; init; }
         internal TimeSpan? UploadSeenAt { get; init; }
         internal IReadOnlyList<ArchiveException> Damaged { get; init; } = [];
     }

@@ -20,6 +20,12 @@ internal interface IArchivedGroup
     int BaseRank { get; }
 
     /// <summary>
+    /// The structural damage that this node has found in the database, or null. Under effects replication, all nodes
+    /// and the archived log have the same damage.
+    /// </summary>
+    string? Damage { get; }
+
+    /// <summary>
     /// Whether an entry switches to another SQLite library. No single library can replay the log across such an entry.
     /// </summary>
     bool ChangesLibrary(in StoredEntry entry);
@@ -33,6 +39,9 @@ internal interface IArchivedGroup
     /// <summary>Confirms the commit index with a quorum.</summary>
     /// <returns>An index no lower than the last that any leader had committed at the time of the call.</returns>
     Task<LogIndex> ConfirmAsync(CancellationToken cancellation);
+
+    /// <summary>Opens this node's newest snapshot, or returns null if there is none.</summary>
+    Task<SnapshotReader?> OpenSnapshotAsync();
 
     /// <summary>Takes and opens a snapshot of the applied state.</summary>
     /// <returns>Null if this node has no state to snapshot.</returns>

@@ -119,6 +119,11 @@ internal static class ArchiveFind
                 json.WriteString("time", RestorePointText.ForScripts(write.Time));
                 json.WriteString("user", write.User);
                 json.WriteString("statement", write.Text);
+                if (write.IsUncertain)
+                {
+                    json.WriteBoolean("uncertain", true);
+                }
+
                 json.WriteEndObject();
             }
 

@@ -327,6 +327,17 @@ internal static partial class ArchiveUndo
         await replay.GoToAsync(RestorePoint.Before(entryIndex), cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("before.db"), cancellation);
         await replay.GoToAsync(RestorePoint.After(entryIndex), cancellation);
+        if (replay.IsLastIneffective)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"entry {Words.Number(entryIndex.Value)} did not take effect")
+                {
+                    Facts = ["the cluster discarded the entry, and may have applied the same write in a later one"],
+                    Hints = ["graft archive find lists only the entries that took effect"],
+                }
+            );
+        }
+
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("after.db"), cancellation);
         replay.History!.Follow(
             scratch.PathOf("before.db"),

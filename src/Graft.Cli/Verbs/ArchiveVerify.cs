@@ -56,7 +56,10 @@ internal static class ArchiveVerify
                 await RestoredDatabase.CopyAsync(replay, file, cancellation);
                 LocalDatabase database = LocalDatabase.Check(file, run.SqliteLibrary);
                 var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false);
-                return new Trial(restored, report, run.Terminal.Time.GetElapsedTime(begun));
+                ulong? checksum = replay.ReplicatesEffects
+                    ? ulong.CreateTruncating(await replay.DigestAsync(cancellation))
+                    : null;
+                return new Trial(restored, report, checksum, run.Terminal.Time.GetElapsedTime(begun));
             });
             if (ageMax is { } limit)
             {
@@ -114,7 +117,7 @@ internal static class ArchiveVerify
         }
     }
 
-    private sealed record Trial(RestoredDatabase Made, StateReport? Report, TimeSpan Taken)
+    private sealed record Trial(RestoredDatabase Made, StateReport? Report, ulong? Checksum, TimeSpan Taken)
     {
         internal string Describe()
         {
@@ -124,7 +127,8 @@ internal static class ArchiveVerify
                 Report is { } report
                     ? $"the database is intact, and matches the digest from {Words.Count(report.Nodes, "node")} "
                         + $"at entry {Words.Number(report.Entry.Value)}\n"
-                    : "the database is intact; no digest to compare with was logged since the last base snapshot\n"
+                : Checksum is not null ? "the database is intact, and matches the leader's page checksum\n"
+                : "the database is intact; no digest to compare with was logged since the last base snapshot\n"
             );
             return text.ToString();
         }
@@ -138,6 +142,11 @@ internal static class ArchiveVerify
                 json.WriteNumber("bytes", Made.Database.Bytes);
                 json.WriteNumber("tables", Made.Database.Tables.Count);
                 json.WriteNumber("rows", Made.Database.Rows);
+                if (Checksum is { } checksum)
+                {
+                    json.WriteString("pageChecksum", $"{checksum:x16}");
+                }
+
                 if (Report is { } report)
                 {
                     json.WriteNumber("comparedEntry", report.Entry.Value);

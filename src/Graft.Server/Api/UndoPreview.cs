@@ -200,6 +200,14 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
             await replay.CopyAsync(copy, cancellation);
         }
 
+        if (replay.IsLastIneffective)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status422UnprocessableEntity,
+                $"entry {entry.Value} did not take effect; the same write may have been applied in a later entry"
+            );
+        }
+
         return replay.Read is { } read && new CommandMatcher(new TextPattern("")).Match(read) is { } write
             ? write
             : throw new RequestRefusedException(

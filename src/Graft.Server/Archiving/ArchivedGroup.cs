@@ -9,6 +9,7 @@ internal sealed class ArchivedGroup(
     GraftNode node,
     GraftGroup group,
     Func<ReadOnlyMemory<byte>, bool> changesLibrary,
+    Func<string?> findDamage,
     TimeProvider time
 ) : IArchivedGroup
 {
@@ -19,6 +20,8 @@ internal sealed class ArchivedGroup(
     public Epoch Epoch => group.Members.Epoch;
 
     public bool IsLeader => group.IsLeader;
+
+    public string? Damage => findDamage();
 
     public int BaseRank
     {
@@ -75,6 +78,8 @@ internal sealed class ArchivedGroup(
 
         return committed;
     }
+
+    public Task<SnapshotReader?> OpenSnapshotAsync() => group.OpenSnapshotAsync();
 
     public async Task<SnapshotReader?> TakeSnapshotAsync(CancellationToken cancellation)
     {

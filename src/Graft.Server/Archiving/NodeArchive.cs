@@ -82,7 +82,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     internal LogIndex NeedsAbove(GroupId group) => _needed.Above(group);
 
     /// <summary>Starts archiving once the node has been created.</summary>
-    internal void Begin(GraftNode node, Func<ReadOnlyMemory<byte>, bool> changesLibrary)
+    internal void Begin(GraftNode node, Func<ReadOnlyMemory<byte>, bool> changesLibrary, Func<string?> findDamage)
     {
         var verified = new VerifiedObjectsFile(_settings.DataDirectory, Location, _keys.Current?.Id ?? 0);
         var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
@@ -95,7 +95,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             LoadChecks = verified.Read,
             SaveChecks = verified.Write,
         };
-        var group = new ArchivedGroup(node, node.Group(), changesLibrary, _time);
+        var group = new ArchivedGroup(node, node.Group(), changesLibrary, findDamage, _time);
         _group = group;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(

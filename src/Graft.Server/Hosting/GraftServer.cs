@@ -157,6 +157,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             WithSender = machine.WithSender,
             HasAgreed = () => machine.HasAgreed,
             ChangesLibrary = machine.LeavesOtherLibrary,
+            FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,
             Turns = new ExpensiveWriteScheduler(machine.TookLong, options.DefaultTimeout, TimeProvider.System),
             Parts = parts,
@@ -331,7 +332,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         first?.End();
-        _archive?.Begin(_node, seams.ChangesLibrary);
+        _archive?.Begin(_node, seams.ChangesLibrary, seams.FindDamage);
 
         // By now this process has exclusive use of the directory.
         _options.DeleteUploads();

@@ -31,6 +31,9 @@ internal sealed record ServerDependencies
     /// <summary>Whether a command switches to another SQLite library, so the archive needs a base snapshot.</summary>
     internal Func<ReadOnlyMemory<byte>, bool> ChangesLibrary { get; init; } = static _ => false;
 
+    /// <summary>Returns the known structural damage of the database, which the archive then has too.</summary>
+    internal Func<string?> FindDamage { get; init; } = static () => null;
+
     /// <summary>Whether the state machine supports <see cref="SqlWire.QueryFrom"/>.</summary>
     internal bool SharesReaders { get; init; }
 

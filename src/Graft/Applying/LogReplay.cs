@@ -21,7 +21,7 @@ internal sealed class LogReplay : IAsyncDisposable
     // The same batch size that a node uses for its state machine.
     private const int MaxBatchBytes = 1 << 20;
 
-    private readonly ReplayHost _host = new();
+    private readonly ReplayHost _host;
     private readonly ReplayOptions _options;
     private readonly Applier _applier;
     private readonly ApplyWork _work = new();
@@ -29,7 +29,7 @@ internal sealed class LogReplay : IAsyncDisposable
 
     private LogReplay(IStateMachine machine, MachineContext context, ReplayOptions options)
     {
-        _options = options;
+        (_options, _host) = (options, new(options.OnIneffective));
 
         // A replayed state belongs to no node and is excluded from digest comparison.
         _applier = new Applier(context, machine, _host) { ReplayedThrough = new LogIndex(ulong.MaxValue) };
@@ -88,21 +88,38 @@ internal sealed class LogReplay : IAsyncDisposable
             );
         }
 
-        var replay = new LogReplay(machine, context, options ?? new ReplayOptions());
+        RestoreRequest? restore = snapshot is null
+            ? null
+            : new(snapshot.Snapshot.Last, new SnapshotContentReader(snapshot), IsWithoutMachine: false);
+        return await BeginFromAsync(machine, context, restore, options ?? new ReplayOptions());
+    }
+
+    /// <summary>
+    /// Starts a replay from the content of a snapshot, which the replay closes, or from an empty state.
+    /// </summary>
+    /// <inheritdoc cref="BeginAsync(IStateMachine, MachineContext, SnapshotReader, ReplayOptions)" path="/exception"/>
+    internal static async Task<LogReplay> BeginFromAsync(
+        IStateMachine machine,
+        MachineContext context,
+        RestoreRequest? restore,
+        ReplayOptions options
+    )
+    {
+        var replay = new LogReplay(machine, context, options);
         try
         {
-            await replay.BeginAsync(snapshot);
+            await replay.BeginAsync(restore);
             return replay;
         }
         catch
         {
-            snapshot?.Dispose();
+            await (restore?.Content ?? Stream.Null).DisposeAsync();
             await replay.DisposeAsync();
             throw;
         }
     }
 
-    private async Task BeginAsync(SnapshotReader? snapshot)
+    private async Task BeginAsync(RestoreRequest? restore)
     {
         _applier.Start();
         if (_applier.IsOnDisk)
@@ -110,13 +127,8 @@ internal sealed class LogReplay : IAsyncDisposable
             Reach(await _host.RequestAsync(_applier.Open));
         }
 
-        if (snapshot is not null)
+        if (restore is not null)
         {
-            var restore = new RestoreRequest(
-                snapshot.Snapshot.Last,
-                new SnapshotContentReader(snapshot),
-                IsWithoutMachine: false
-            );
             Reach(await _host.RequestAsync(() => _applier.Submit(restore)));
         }
 

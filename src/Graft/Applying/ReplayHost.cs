@@ -5,7 +5,8 @@ namespace Graft;
 /// <summary>
 /// The applier host that a replay uses instead of a node. Lets the caller await one request at a time.
 /// </summary>
-internal sealed class ReplayHost : IApplierHost
+/// <param name="onIneffective">See <see cref="ReplayOptions.OnIneffective"/>.</param>
+internal sealed class ReplayHost(Action<LogIndex>? onIneffective) : IApplierHost
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource<StatePosition> _pending = new();
@@ -36,7 +37,18 @@ internal sealed class ReplayHost : IApplierHost
         return _pending.Task;
     }
 
-    void IApplierHost.Applied(ApplyWork work) => _pending.TrySetResult(work.Reached);
+    void IApplierHost.Applied(ApplyWork work)
+    {
+        foreach (EntryOutcome outcome in work.Outcomes)
+        {
+            if (outcome.Fate is EffectsFate.Void or EffectsFate.Dropped)
+            {
+                onIneffective?.Invoke(outcome.Entry.Index);
+            }
+        }
+
+        _pending.TrySetResult(work.Reached);
+    }
 
     void IApplierHost.Opened(StatePosition position) => _pending.TrySetResult(position);
 

@@ -19,4 +19,7 @@ internal sealed record ReplayOptions
     /// point, so search the whole log with <see cref="LogReplay.SkippedBy"/>.
     /// </summary>
     internal IReadOnlyCollection<LogIndex> Skipped { get; init; } = [];
+
+    /// <summary>Receives each entry that was void, or whose effects were dropped.</summary>
+    internal Action<LogIndex>? OnIneffective { get; init; }
 }

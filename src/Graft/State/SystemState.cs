@@ -59,6 +59,44 @@ internal sealed class SystemState
             : null;
     }
 
+    /// <summary>Returns an upper bound on the size of the system state at the start of a snapshot's content.</summary>
+    /// <param name="start">
+    /// The first bytes of the content. If they are too few to tell, the result exceeds them.
+    /// </param>
+    internal static long BytesMax(ReadOnlySpan<byte> start)
+    {
+        // The skipped and the void entries take up to 512 KiB each.
+        const long ListBytesMax = 2 << 20;
+        return start.Length < HeaderSize
+            ? HeaderSize
+            : HeaderSize
+                + (long)BinaryPrimitives.ReadInt32LittleEndian(start[12..])
+                + BinaryPrimitives.ReadInt64LittleEndian(start[16..])
+                + (start[0] >= VersionWithoutSkips ? BinaryPrimitives.ReadInt32LittleEndian(start[OldHeaderSize..]) : 0)
+                + ListBytesMax;
+    }
+
+    /// <summary>
+    /// Reads the start of the state machine's image, if the snapshot may be from after a switch to effects.
+    /// </summary>
+    /// <returns>The number of bytes read, which is zero for any other snapshot.</returns>
+    internal static int ReadEffectsImage(SnapshotReader snapshot, Span<byte> start)
+    {
+        Span<byte> version = stackalloc byte[sizeof(uint)];
+        if (
+            snapshot.Read(version, offset: 0) < version.Length
+            || BinaryPrimitives.ReadUInt32LittleEndian(version) != Version
+        )
+        {
+            return 0;
+        }
+
+#pragma warning disable CA2000 // Disposing the stream would close the caller's snapshot.
+        new SystemState().Restore(new SnapshotContentReader(snapshot));
+#pragma warning restore CA2000
+        return snapshot.Read(start);
+    }
+
     /// <summary>Resumes the clocks from the values that an earlier process stored.</summary>
     internal void Begin(long wallTicks, long sessionClock)
     {

@@ -28,6 +28,8 @@ internal sealed partial class LedgerArchive : IDisposable
     /// <summary>The time that the last restore reported.</summary>
     internal DateTimeOffset RestoredTime { get; private set; }
 
+    internal IReadOnlyList<StoredEntry> Log => _log;
+
     internal GroupSource Source => new(Store, Keys, Sample.Cluster, Sample.Group);
 
     public void Dispose()
@@ -57,8 +59,11 @@ internal sealed partial class LedgerArchive : IDisposable
         byte[] payload = new byte[EntryEnvelope.SizeOf(form, hasSession: false, command.Length)];
         long ticks = (Sample.Noon.AddMinutes(minute) - DateTimeOffset.UnixEpoch).Ticks;
         (default(EntryEnvelope) with { Form = form, WallTicks = ticks }).Write(command, payload);
-        _log.Add(StoredEntry.Born(EntryId.Of(1, (ulong)_log.Count + 1), EntryKind.Command, payload));
+        AppendPayload(payload);
     }
+
+    internal void AppendPayload(byte[] payload) =>
+        _log.Add(StoredEntry.Born(EntryId.Of(1, (ulong)_log.Count + 1), EntryKind.Command, payload));
 
     /// <summary>Stores entries as a sealed segment, and returns its name.</summary>
     internal string Seal(int first, int last)

@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Sqlite;
 using Graft.Storage;
 
 namespace Graft.Archive.Tests;
@@ -41,6 +42,9 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     /// <summary>The entry that switches to another SQLite library, or zero.</summary>
     internal LogIndex LibraryChange { get; set; }
 
+    /// <summary>Whether new snapshots fail the structural check.</summary>
+    internal bool IsDamaged { get; set; }
+
     /// <summary>The problems that the members report.</summary>
     internal string[] Troubles =>
         [.. Members.Select(static member => member.Archiver.Health.Trouble).Where(static text => text.Length > 0)];
@@ -81,6 +85,17 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         payload[0] = 1;
         BitConverter.TryWriteBytes(payload.AsSpan(2), (_time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks);
         BitConverter.TryWriteBytes(payload.AsSpan(10), _random.NextUInt64());
+        Log.Add(StoredEntry.Born(new EntryId(new(Term), Last.Next), EntryKind.Command, payload));
+    }
+
+    /// <summary>Appends the switch to effects replication.</summary>
+    internal void Switch(bool isNewCluster)
+    {
+        Fingerprint engine = new Engine(SqliteLibrary.Load(null), true, SqlRules.Newest).Fingerprint;
+        byte[] command = SqlCommandCodec.EncodeSwitch(engine, isNewCluster);
+        var final = new EffectsEncoder(new(Term, 1), default, default, 0, default, command, false, 1 << 20);
+        byte[] payload = new byte[final.SizeOf(0)];
+        final.Write(0, new(WriteForm.Command, (Now - DateTimeOffset.UnixEpoch).Ticks, 0, 0, 0, 0, 0), payload);
         Log.Add(StoredEntry.Born(new EntryId(new(Term), Last.Next), EntryKind.Command, payload));
     }
 
@@ -164,6 +179,11 @@ internal sealed class ArchivedCluster : IAsyncDisposable
 
         internal LogIndex Start { get; set; }
 
+        public string? Damage { get; set; }
+
+        public Task<SnapshotReader?> OpenSnapshotAsync() =>
+            Task.FromResult(cluster._snapshot == default ? null : cluster._snapshots.Open(Id, cluster._snapshot));
+
         public bool ChangesLibrary(in StoredEntry entry) => entry.Id.Index == cluster.LibraryChange;
 
         public Task<EntryPage> ReadAsync(LogIndex first, int bytesMax, CancellationToken cancellation)
@@ -205,12 +225,19 @@ internal sealed class ArchivedCluster : IAsyncDisposable
                 byte[] head = new byte[12];
                 DateTimeOffset? time = cluster.Log.Max(static entry => EntryText.TimeOf(entry.Kind, entry.Payload));
                 BitConverter.TryWriteBytes(head.AsSpan(4), (time - DateTimeOffset.UnixEpoch)?.Ticks ?? 0);
-                writer.Write(head);
+                writer.Write(cluster.IsDamaged ? DamagedStart() : head);
                 writer.Write(Sample.Bytes(1000, seed: 1));
                 writer.Complete();
             }
 
             return Task.FromResult<SnapshotReader?>(cluster._snapshots.Open(Id, last));
+        }
+
+        private static byte[] DamagedStart()
+        {
+            var state = new SystemState();
+            state.Executions.Last = new(1, 1);
+            return [.. state.Encode(), .. new EffectsImageHeader(1, 0, new(1, 1), IsDamaged: true).Encode()];
         }
     }
 }

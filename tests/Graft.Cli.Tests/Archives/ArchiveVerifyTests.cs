@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Graft.Sqlite;
 
 namespace Graft.Cli.Tests;
 
@@ -94,7 +95,10 @@ public sealed class ArchiveVerifyTests
     public async Task Writes_that_another_SQLite_applied_are_refused_and_the_snapshot_before_them_is_named()
     {
         Assert.SkipUnless(NativeLibrary.TryLoad(OfTheSystem, out _), $"This machine has no {OfTheSystem}.");
-        await using ArchivedServer server = await ArchivedServer.StartAsync(OfTheSystem);
+        await using ArchivedServer server = await ArchivedServer.StartAsync(
+            OfTheSystem,
+            replication: ReplicationMode.Statements
+        );
         await server.WriteAsync("CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT)");
         await server.SealAsync();
         await server.KeepBaseAsync();
@@ -119,6 +123,30 @@ public sealed class ArchiveVerifyTests
         Assert.Contains("the nodes used a different SQLite library", refused.Talk, StringComparison.Ordinal);
         Assert.Contains("uses SQLite 3.", refused.Talk, StringComparison.Ordinal);
         Assert.Contains($"--before {snapshot + 1} --to FILE", refused.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Effects_of_another_SQLite_are_restored_but_an_undo_needs_that_library()
+    {
+        Assert.SkipUnless(NativeLibrary.TryLoad(OfTheSystem, out _), $"This machine has no {OfTheSystem}.");
+        await using ArchivedServer server = await ArchivedServer.StartAsync(
+            OfTheSystem,
+            replication: ReplicationMode.Effects
+        );
+        await server.WriteAsync(
+            "CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer); INSERT INTO orders VALUES (1, 'ada')"
+        );
+        ulong mistake = await server.WriteAsync("UPDATE orders SET buyer = NULL");
+        await server.SealAsync();
+        string[] undo = ["archive", "undo", server.Archive, $"{mistake}", "--yes", "-c", server.Peer];
+
+        await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--to", server.PathOf("restored.db"));
+        TestTerminal skipped = await new TestTerminal().ExpectAsync(11, undo);
+        await server.SealAsync();
+        await new TestTerminal { Variables = { ["GRAFT_SQLITE"] = OfTheSystem } }.ExpectAsync(0, undo);
+
+        Assert.Contains("because it needs the nodes' SQLite library", skipped.Talk, StringComparison.Ordinal);
+        Assert.Equal("1,ada", await server.ReadAsync("SELECT * FROM orders"));
     }
 
     [Fact]

@@ -2,7 +2,9 @@ using Graft.Archive;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Server;
+using Graft.Sqlite;
 using Graft.Storage;
+using Graft.Testing;
 using LogObjectWriter = Graft.Archive.LogObjectWriter;
 
 namespace Graft.Cli.Tests;
@@ -40,10 +42,12 @@ internal sealed class ArchivedServer : IAsyncDisposable
     /// <param name="library">The node's SQLite library, or null for the bundled one.</param>
     /// <param name="compareInterval">How often the node records a digest of its state, or null for never.</param>
     /// <param name="isArchiving">Whether the node itself fills the archive.</param>
+    /// <param name="replication">The mode, or null for that of the test run.</param>
     internal static async Task<ArchivedServer> StartAsync(
         string? library = null,
         TimeSpan? compareInterval = null,
-        bool isArchiving = false
+        bool isArchiving = false,
+        ReplicationMode? replication = null
     )
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
@@ -54,6 +58,7 @@ internal sealed class ArchivedServer : IAsyncDisposable
             Found = true,
             Archive = isArchiving ? Directory.CreateDirectory(Path.Combine(directory, "archive")).FullName : null,
             SqliteLibrary = library,
+            Replication = replication ?? ServerReplication.Mode,
             ConfigureNode = node =>
             {
                 (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20);
