@@ -6,8 +6,14 @@ namespace Graft.Architecture.Tests;
 /// </summary>
 public sealed class PublicMemberTests
 {
-    // The only class of an inner project that applications call: the embedded database API.
-    private const string EmbeddedApi = "Graft.Sqlite.SqliteDatabase.";
+    // The only members of an inner project that applications use: the embedded database and its replication mode.
+    private static readonly string[] EmbeddedApi =
+    [
+        "Graft.Sqlite.SqliteDatabase.",
+        "Graft.Sqlite.ReplicationMode",
+        "Graft.Sqlite.SqliteOptions.Replication.",
+        "Graft.Sqlite.SqliteStateMachine.Replication.",
+    ];
 
     // The projects that applications reference. All others are inner projects.
     private static readonly string[] Outer =
@@ -37,7 +43,10 @@ public sealed class PublicMemberTests
     public void An_inner_project_gets_no_new_public_member(string project) =>
         Repository.AssertNone(
             File.ReadLines(NewOf(project))
-                .Where(static line => !line.StartsWith('#') && !line.StartsWith(EmbeddedApi, StringComparison.Ordinal))
+                .Where(static line =>
+                    !line.StartsWith('#')
+                    && !EmbeddedApi.Any(prefix => line.StartsWith(prefix, StringComparison.Ordinal))
+                )
         );
 
     private static string NewOf(string project) =>

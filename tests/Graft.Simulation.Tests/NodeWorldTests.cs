@@ -86,7 +86,7 @@ public sealed class NodeWorldTests
         );
 
         Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.Contains(nameof(NodeMark.PartsApplied), report.Marks.Keys);
+        Assert.Contains(nameof(EffectsMark.PartsApplied), report.Marks.Keys);
     }
 
     [Fact]

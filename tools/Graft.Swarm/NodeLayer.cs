@@ -69,7 +69,10 @@ internal sealed class NodeLayer(
     {
         Console.WriteLine(Columns.Wrap("faults:", _faults.Select(static fault => $"{fault.Key} {fault.Value}")));
         Console.WriteLine(Columns.Wrap("marks:", _marks.Select(static mark => $"{mark.Key} {mark.Value}")));
-        string[] unhit = [.. Enum.GetNames<NodeMark>().Where(mark => !_marks.ContainsKey(mark))];
+        string[] unhit =
+        [
+            .. Enum.GetNames<NodeMark>().Concat(Enum.GetNames<EffectsMark>()).Where(mark => !_marks.ContainsKey(mark)),
+        ];
         if (unhit.Length > 0)
         {
             Console.WriteLine(Columns.Wrap($"never hit{(seeds < 100 ? " (expected in a short run)" : "")}:", unhit));

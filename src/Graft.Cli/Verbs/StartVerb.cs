@@ -3,6 +3,7 @@ using System.Globalization;
 using Graft.Archive;
 using Graft.Network;
 using Graft.Server;
+using Graft.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Cli;
@@ -296,7 +297,12 @@ internal static class StartVerb
 
         if (run.Text(Replication, SettingCatalog.Replication) is { } mode)
         {
-            server.Replication = ClusterReplication.Parse(mode, run.SourceOf(Replication, SettingCatalog.Replication));
+            string source = run.SourceOf(Replication, SettingCatalog.Replication);
+            server.Replication = ClusterReplication.Parse(mode, source);
+            if (program is not null && server.Replication == ReplicationMode.Effects)
+            {
+                throw Failure.Usage($"{source}: effects requires SQLite, so it excludes --fsm");
+            }
         }
 
         bool isForced = typed.GetValue(ForceNew);

@@ -23,7 +23,7 @@ internal sealed class ExecutingListMachine(
     Func<Task> write,
     EffectsWorkload workload,
     Func<bool> isCalm,
-    Action<NodeMark> mark
+    Action<EffectsMark> mark
 ) : StoredListMachine(history, node, state, pause, write), IExecutingStateMachine
 {
     private readonly CommandHistory _history = history;
@@ -66,7 +66,7 @@ internal sealed class ExecutingListMachine(
     public async ValueTask DiscardPartsAsync()
     {
         await PauseAsync();
-        mark(NodeMark.PartsDiscarded);
+        mark(EffectsMark.PartsDiscarded);
         _staged.Clear();
         _parts = 0;
     }
@@ -85,7 +85,7 @@ internal sealed class ExecutingListMachine(
             $"effects are applied whole, to the state that the executor saw: expected '{ListEffects.HeadOf(expected)}' "
                 + $"in {expected.Length} bytes, but got '{head}' in {_staged.WrittenCount} bytes"
         );
-        mark(IsStaging ? NodeMark.PartsApplied : NodeMark.EffectsApplied);
+        mark(IsStaging ? EffectsMark.PartsApplied : EffectsMark.EffectsApplied);
         _staged.Clear();
         _parts = 0;
         Append(command, effects.At);
@@ -102,7 +102,7 @@ internal sealed class ExecutingListMachine(
     {
         if (IsStaging)
         {
-            mark(NodeMark.SnapshotWhileStaging);
+            mark(EffectsMark.SnapshotWhileStaging);
         }
 
         return base.CheckpointAsync();

@@ -90,19 +90,4 @@ public enum NodeMark
 
     /// <summary>A cluster was recovered from one node after all others were permanently lost.</summary>
     Recovered,
-
-    /// <summary>A node applied the effects of a command that the leader had executed.</summary>
-    EffectsApplied,
-
-    /// <summary>A node applied effects that had been staged in parts.</summary>
-    PartsApplied,
-
-    /// <summary>A node discarded staged parts.</summary>
-    PartsDiscarded,
-
-    /// <summary>A node took a snapshot while parts were staged.</summary>
-    SnapshotWhileStaging,
-
-    /// <summary>A cluster resumed after skipping effects that no node could apply.</summary>
-    EffectsSkipped,
 }

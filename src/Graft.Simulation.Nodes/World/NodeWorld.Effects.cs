@@ -87,7 +87,7 @@ public sealed partial class NodeWorld
         }
 
         await UntilPoisonIsSkippedAsync();
-        if (!_marks.ContainsKey(nameof(NodeMark.EffectsApplied)))
+        if (!_marks.ContainsKey(nameof(EffectsMark.EffectsApplied)))
         {
             return;
         }
@@ -120,7 +120,7 @@ public sealed partial class NodeWorld
 
         if (effects.HasPoisoned)
         {
-            Mark(NodeMark.EffectsSkipped);
+            Mark(EffectsMark.EffectsSkipped);
         }
     }
 

@@ -179,6 +179,8 @@ public sealed partial class NodeWorld
 
     private void Mark(NodeMark name) => Mark(name.ToString());
 
+    private void Mark(EffectsMark name) => Mark(name.ToString());
+
     private void Mark(string name) => _marks[name] = _marks.GetValueOrDefault(name) + 1;
 
     private int DrawDrift() => _options.DriftMax == 0 ? 0 : _seeds.Next(0, _options.DriftMax * 2) - _options.DriftMax;
