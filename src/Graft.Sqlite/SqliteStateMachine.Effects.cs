@@ -66,6 +66,8 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     bool IExecutingStateMachine.NeedsIndex(ReadOnlyMemory<byte> command) => SqlExecutors.NeedsIndex(command);
 
+    bool IExecutingStateMachine.CommitsSlowly(ReadOnlySpan<byte> effects) => SqlEffects.NeedsFlush(effects);
+
     ValueTask<ICommandExecutor> IExecutingStateMachine.OpenExecutorAsync(ExecutionId last, int partBytesMax) =>
         SqlExecutors.OpenAsync(
             CreateExecutorHost(Replica is EffectsReplica effects ? effects.PinForExecutor : null),

@@ -399,6 +399,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         {
             _successor?.Dispose();
             _replica?.Dispose();
+            _services.FilesIfOpen?.Close();
         });
         _services.Writer.Dispose();
     }

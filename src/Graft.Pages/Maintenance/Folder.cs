@@ -51,6 +51,23 @@ internal sealed class Folder(StoreParts parts)
             TryFold(segments[..count]) || (count > 1 && TryFoldEach(segments[..count])) ? 0 : ChecksSkippedWhenFull;
     }
 
+    /// <summary>
+    /// Cancels the pins that retain the oldest retired generation or segment. Has no effect if that can be freed
+    /// already, so queries are canceled only as a last resort.
+    /// </summary>
+    internal void CancelOldestPins()
+    {
+        Segment first = parts.Index.Segments[0];
+        long version = Math.Min(
+            parts.Generations.FindOldestRetirement() ?? long.MaxValue,
+            first.Number < parts.Flusher.Segment ? first.LastState.Version : long.MaxValue
+        );
+        if (version <= parts.Flusher.Version)
+        {
+            parts.Versions.CancelBefore(version);
+        }
+    }
+
     // A base file may grow by as much as the folded segments, so a nearly full disk must get each one back in turn.
     private bool TryFoldEach(ReadOnlySpan<Segment> segments)
     {

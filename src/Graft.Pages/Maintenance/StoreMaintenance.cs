@@ -96,16 +96,22 @@ internal sealed class StoreMaintenance : IDisposable
             }
         }
 
-        TryFold(Interlocked.Exchange(ref _isSpaceShort, false) ? 0 : _parts.Options.FoldBytes);
+        bool isSpaceShort = Interlocked.Exchange(ref _isSpaceShort, false);
+        TryFold(isSpaceShort ? 0 : _parts.Options.FoldBytes, cancelsPins: isSpaceShort);
     }
 
-    private void TryFold(long footprintMin)
+    private void TryFold(long footprintMin, bool cancelsPins = false)
     {
         lock (_folding)
         {
             try
             {
                 _parts.Health.ThrowIfUnusable();
+                if (cancelsPins)
+                {
+                    _folder.CancelOldestPins();
+                }
+
                 _folder.Run(footprintMin);
             }
             catch (DiskException failure) when (StoreDirectory.IsFull(failure))

@@ -81,6 +81,15 @@ internal sealed class GenerationSet : IDisposable
         }
     }
 
+    /// <summary>Returns the first version without the oldest retired generation, or null if none is retired.</summary>
+    internal long? FindOldestRetirement()
+    {
+        lock (_gate)
+        {
+            return _retired.TryPeek(out RetiredGeneration? next) ? next.Version : null;
+        }
+    }
+
     /// <summary>Returns a retired generation that no version from the given one on contains, or null.</summary>
     internal RetiredGeneration? TakeRetired(long oldestVersion)
     {

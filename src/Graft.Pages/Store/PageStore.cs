@@ -187,11 +187,13 @@ internal sealed class PageStore : IDisposable
     /// <param name="tag">Opaque bytes for <see cref="PageVersion.Tag"/>.</param>
     /// <param name="rows">The changed rows.</param>
     /// <param name="replacesRows">Whether to delete all other rows.</param>
+    /// <param name="defersFlush">Whether the caller makes the commit durable, with <see cref="Flush"/>.</param>
     internal void Commit(
         LogIndex applied,
         ReadOnlySpan<byte> tag,
         ReadOnlySpan<StoreRow> rows,
-        bool replacesRows = false
+        bool replacesRows = false,
+        bool defersFlush = false
     )
     {
         _parts.Health.ThrowIfUnusable();
@@ -205,7 +207,7 @@ internal sealed class PageStore : IDisposable
                 _parts.Journal.StartSegment(_writer.Rows);
             }
 
-            if (mustFlush)
+            if (mustFlush && !defersFlush)
             {
                 Flush();
             }

@@ -34,6 +34,9 @@ internal sealed class PageVersion(StoreState state, Generation[] generations, Pa
     /// <summary>Whether the pages are no longer readable. Permanent.</summary>
     internal bool IsClosed => Volatile.Read(ref _pins) >= Closed;
 
+    /// <summary>Whether an open version has a pin that can't be canceled.</summary>
+    internal bool IsProtected => Volatile.Read(ref _pins) >= ProtectedPin;
+
     internal bool Contains(int id) => IndexOf(id) >= 0;
 
     /// <summary>Returns a file. Allocates only the first time.</summary>

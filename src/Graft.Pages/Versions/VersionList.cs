@@ -72,6 +72,25 @@ internal sealed class VersionList(PageVersion first, long retainedBytesMax)
         }
     }
 
+    /// <summary>Cancels the pins of all versions before the given one, unless one of those pins is protected.</summary>
+    internal void CancelBefore(long number)
+    {
+        lock (_gate)
+        {
+            Prune();
+            if (_pinned.Exists(pinned => pinned.Version.Number < number && pinned.Version.IsProtected))
+            {
+                return;
+            }
+
+            while (_pinned is [var (oldest, _), ..] && oldest.Number < number && oldest.TryCancel(out long canceled))
+            {
+                Volatile.Write(ref _pinsCanceled, _pinsCanceled + canceled);
+                _pinned.RemoveAt(0);
+            }
+        }
+    }
+
     // Stops at a protected pin, because canceling newer pins would free nothing.
     private void CancelOldest()
     {

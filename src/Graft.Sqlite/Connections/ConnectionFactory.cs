@@ -84,6 +84,11 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// <returns>Null if the file cannot be created.</returns>
     internal VfsFile? CreateTemporaryFile()
     {
+        if (Writer.Stop is { IsSet: true })
+        {
+            return null;
+        }
+
         // Generations deletes leftover files with this suffix at startup.
         long number = Interlocked.Increment(ref _temporaryFiles);
         string name = string.Create(CultureInfo.InvariantCulture, $"{Writer.Name}-scratch-{number}.tmp");

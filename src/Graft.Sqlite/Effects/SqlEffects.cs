@@ -43,6 +43,11 @@ internal readonly ref struct SqlEffects
     /// <summary>The sum of the page hashes of a replacement file.</summary>
     internal ulong Checksum { get; private init; }
 
+    /// <summary>Returns whether a final piece replaces the file or changes settings. Accepts any bytes.</summary>
+    internal static bool NeedsFlush(ReadOnlySpan<byte> effects) =>
+        effects is [_, var change, var traits, ..]
+        && ((PageChange)change == PageChange.Replacement || (traits & (byte)EffectsTraits.ChangesSettings) != 0);
+
     /// <summary>Decodes effects. The result references the input.</summary>
     /// <exception cref="SqlFormatException">The bytes are malformed, or were written by a newer release.</exception>
     internal static SqlEffects Read(ReadOnlySpan<byte> effects)

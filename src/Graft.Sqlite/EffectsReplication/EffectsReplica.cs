@@ -50,7 +50,7 @@ internal sealed class EffectsReplica : IReplica
             }
         );
         _writer = new EffectsWriter(_store);
-        _settings = new SettingsLoader(services, _store);
+        _settings = new SettingsLoader(services, _store, ReloadSettings);
         _structure = new StructureCheck(services, PinForCheck, () => _canExecute);
     }
 
@@ -102,8 +102,7 @@ internal sealed class EffectsReplica : IReplica
     private OpenGeneration Generation => _open ?? throw ReplicaServices.NotOpen;
 
     // Reading the settings parses the schema, which needs the writer thread's stack.
-    private bool LoadsSettings =>
-        _writer.HasReplacement || _writer.Traits.HasFlag(EffectsTraits.ChangesSettings) || _settings.IsRetryDue;
+    private bool LoadsSettings => _writer.HasReplacement || _writer.Traits.HasFlag(EffectsTraits.ChangesSettings);
 
     public IReadOnlyList<StateRow> Open()
     {
@@ -155,6 +154,7 @@ internal sealed class EffectsReplica : IReplica
             _writer.Commit(commit);
             if (!_services.Files.ReplicatesEffects)
             {
+                _store.Flush();
                 _services.Files.InstallEffectsMarker();
             }
 
@@ -165,6 +165,9 @@ internal sealed class EffectsReplica : IReplica
 
             return OpenConnections(_settings.Load());
         });
+
+        // Queries wait while the readers are replaced, so the fsync comes afterwards.
+        _store.Flush();
         CountFreePages();
         if (isVacuum && wasTight)
         {
@@ -376,6 +379,7 @@ internal sealed class EffectsReplica : IReplica
         OpenGeneration? open = _open;
         _open = null;
         open?.Close();
+        _settings.Dispose();
         _writer.Dispose();
         _store.Dispose();
     }

@@ -108,9 +108,10 @@ internal sealed class EffectsWriter(PageStore store) : IDisposable
         }
     }
 
-    /// <summary>Publishes a version. A commit with a replacement is durable on return.</summary>
+    /// <summary>Publishes a version. A commit with a replacement must be followed by a flush.</summary>
     internal void Commit(StateCommit commit)
     {
+        bool isReplacement = HasReplacement;
         FlushReplacement(commit);
         _rows.Clear();
         for (int i = 0; i < commit.Rows.Count; i++)
@@ -120,7 +121,13 @@ internal sealed class EffectsWriter(PageStore store) : IDisposable
 
         Span<byte> tag = stackalloc byte[ExecutionTag.Bytes];
         ExecutionTag.Write(_last ?? LastCommitted, tag);
-        store.Commit(commit.Applied.Index, tag, CollectionsMarshal.AsSpan(_rows), commit.ReplacesRows);
+        store.Commit(
+            commit.Applied.Index,
+            tag,
+            CollectionsMarshal.AsSpan(_rows),
+            commit.ReplacesRows,
+            defersFlush: isReplacement
+        );
         _rows.Clear();
         Reset();
         if (_unflushedLogBytes >= UnflushedLogBytesMax)

@@ -8,16 +8,19 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// Applying effects needs none of these, so a failure does not halt the node. The node forgets its accounts instead,
-/// because stale ones could include revoked credentials, and tries again after a later commit.
+/// because stale ones could include revoked credentials, and tries again every second.
 /// </remarks>
 /// <param name="services">Receives the accounts and the agreement.</param>
 /// <param name="store">The store.</param>
-internal sealed class SettingsLoader(ReplicaServices services, PageStore store)
+/// <param name="reload">Calls <see cref="Load"/> and uses the result, on the writer thread.</param>
+internal sealed class SettingsLoader(ReplicaServices services, PageStore store, Action reload) : IDisposable
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private long? _failedAt;
+
+    // Exists while the last load has failed.
+    private ITimer? _retry;
 
     /// <summary>The settings; null if the last load failed. Thread-safe.</summary>
     internal DatabaseSettings? Current
@@ -38,8 +41,12 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store)
         }
     }
 
-    /// <summary>Whether the last load failed long enough ago to try again.</summary>
-    internal bool IsRetryDue => _failedAt is { } failedAt && services.Time.GetElapsedTime(failedAt) >= RetryInterval;
+    /// <summary>Stops retrying.</summary>
+    public void Dispose()
+    {
+        _retry?.Dispose();
+        _retry = null;
+    }
 
     /// <summary>Loads everything.</summary>
     /// <returns>The agreed engine, or this node's own engine if the agreed one is unavailable or unknown.</returns>
@@ -48,8 +55,9 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store)
         ClusterEngineConfig config = services.EngineConfig;
         try
         {
+            services.Options.InjectSettingsFault?.Invoke();
             Read(config);
-            _failedAt = null;
+            Dispose();
         }
 #pragma warning disable CA1031 // Damaged rows can fail to parse in many ways, and must not halt every node.
         catch (Exception exception) when (exception is not InvariantViolationException)
@@ -57,7 +65,7 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store)
         {
             services.Accounts.Forget();
             Current = null;
-            if (_failedAt is null)
+            if (_retry is null)
             {
                 services.Alarm?.Invoke(
                     "The database's accounts and settings can't be read, so this node rejects logins: "
@@ -65,12 +73,42 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store)
                 );
             }
 
-            _failedAt = services.Time.GetTimestamp();
+            Dispose();
+            _retry = services.Time.CreateTimer(
+                state => _ = RetryAsync(),
+                state: null,
+                RetryInterval,
+                Timeout.InfiniteTimeSpan
+            );
         }
 
         return config.InForce is not { } agreed ? config.Engines.Own
             : agreed.Value == config.Current.Fingerprint.Value ? config.Current
             : config.Engines.Find(agreed.Value) ?? config.Engines.Own;
+    }
+
+    private async Task RetryAsync()
+    {
+        try
+        {
+            await services.Writer.RunAsync(() =>
+            {
+                if (_retry is not null)
+                {
+                    reload();
+                }
+            });
+        }
+        catch (ObjectDisposedException)
+        {
+            // The state machine has stopped.
+        }
+#pragma warning disable CA1031 // The node halts, as it does if a commit fails in the same way.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            services.Halt?.Invoke(failure);
+        }
     }
 
     private void Read(ClusterEngineConfig config)

@@ -211,6 +211,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
 
     private Execution Replace(SqlCommandKind kind, byte[] result, bool isInPlace)
     {
+        BlockHashes? written = kind == SqlCommandKind.Vacuum ? _writerPages!.CopyHashes : null;
         CloseConnection();
         if (isInPlace)
         {
@@ -225,7 +226,8 @@ internal sealed partial class OverlayExecutor : SqlExecutor
                 SqlCommandKind.Renew => ReplacementCause.EngineChange,
                 _ => ReplacementCause.Load,
             },
-            result
+            result,
+            written
         );
     }
 

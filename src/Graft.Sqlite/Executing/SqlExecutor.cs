@@ -67,12 +67,11 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
         }
     }
 
-    public Execution Refuse(ExecutionId id, ReadOnlyMemory<byte> command, string message)
-    {
-        ThrowIfUnusable();
-        Prepare();
-        return Fail(id, command, new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, message));
-    }
+    public Execution Refuse(ExecutionId id, ReadOnlyMemory<byte> command, string message) =>
+        Refuse(id, command, ResultCode.Error, message);
+
+    public Execution ReportBug(ExecutionId id, ReadOnlyMemory<byte> command, string message) =>
+        Refuse(id, command, ResultCode.Internal, message);
 
     public void Stop() => Files.Stop.Set();
 
@@ -94,7 +93,7 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            // The result is already fixed, so the command can only be rejected.
+            // The result is already fixed, so the leader must abort the transfer before it can log the error.
             _hasEnded = false;
             throw Reject(Recover(exception));
         }
@@ -138,8 +137,8 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
     /// <summary>Releases everything that the subclass holds.</summary>
     protected abstract void Close();
 
-    /// <summary>Creates the rejection for an error that can't be logged as a result.</summary>
-    protected virtual RejectedException Reject(SqlFailure failure) => new(RejectReason.Malformed, failure.Message);
+    /// <summary>Creates the rejection for an error that this execution can't return as its result.</summary>
+    protected virtual RejectedException Reject(SqlFailure failure) => new ExecutorBugException(failure.Message);
 
     /// <summary>Called when the leader has no more work for now, unless parts remain to be read.</summary>
     protected virtual void Pause() { }
@@ -150,10 +149,10 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
     /// <summary>
     /// Produces an execution that replaces the database with <see cref="ExecutorFiles.Replacement"/>.
     /// </summary>
-    protected Execution ReplaceWithFile(ReplacementCause cause, byte[] result)
+    protected Execution ReplaceWithFile(ReplacementCause cause, byte[] result, BlockHashes? written = null)
     {
         using ConnectionFactory factory = Files.Open(Host.Engine);
-        NormalizedFile file = NormalizedFile.Open(factory, Files.Replacement.Path);
+        NormalizedFile file = NormalizedFile.Open(factory, Files.Replacement.Path, written);
         return ReplacementParts.Begin(file, owner: file, cause, result, PartBytesMax);
     }
 
@@ -173,6 +172,13 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
                 || (sawFailure && code != ResultCode.Internal),
             _ => false,
         };
+
+    private Execution Refuse(ExecutionId id, ReadOnlyMemory<byte> command, int code, string message)
+    {
+        ThrowIfUnusable();
+        Prepare();
+        return Fail(id, command, new SqlFailure(SqlFailure.OfRequest, code, message));
+    }
 
     private void ThrowIfStopped()
     {

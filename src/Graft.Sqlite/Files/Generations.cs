@@ -34,6 +34,7 @@ internal sealed class Generations
     private readonly IDisk _disk;
     private ulong _current;
     private volatile bool _isRebuilding;
+    private volatile bool _isClosed;
     private long _images;
 
     // The generation that an effects marker replaced, while its file is kept; otherwise zero.
@@ -148,6 +149,12 @@ internal sealed class Generations
     /// <summary>Fsyncs the directory, which makes a new generation's name durable.</summary>
     internal void FlushNames() => _disk.FlushDirectory(string.Empty);
 
+    /// <summary>
+    /// Stops creating, replacing and deleting copies. An executor can outlive the state machine, and by then the same
+    /// names may belong to the directory's next owner, which deletes leftover copies at startup. Thread-safe.
+    /// </summary>
+    internal void Close() => _isClosed = true;
+
     /// <summary>Returns an unused path for a temporary copy of a database.</summary>
     internal string NewImage() =>
         PathOf(string.Create(CultureInfo.InvariantCulture, $"{ImagePrefix}{Interlocked.Increment(ref _images)}.db"));
@@ -180,6 +187,7 @@ internal sealed class Generations
     /// <param name="image">The copy's path, from <see cref="NewImage"/>.</param>
     internal void Replace(string path, string image)
     {
+        ObjectDisposedException.ThrowIf(_isClosed, this);
         Delete(path);
         _disk.Rename(Path.GetFileName(image), Path.GetFileName(path));
     }
@@ -194,7 +202,11 @@ internal sealed class Generations
 
     /// <summary>Creates the file for a copy.</summary>
     /// <param name="image">The copy's path, from <see cref="NewImage"/>.</param>
-    internal IDiskFile CreateImage(string image) => _disk.Open(Path.GetFileName(image), DiskAccess.Create);
+    internal IDiskFile CreateImage(string image)
+    {
+        ObjectDisposedException.ThrowIf(_isClosed, this);
+        return _disk.Open(Path.GetFileName(image), DiskAccess.Create);
+    }
 
     /// <summary>
     /// Writes to the file of an incoming state. The state comes from the log or a snapshot, so this waits on a full
@@ -310,7 +322,7 @@ internal sealed class Generations
 
     /// <summary>
     /// Marks the current state as failed, because an unknown part of the state may not have reached the disk. The next
-    /// start finds no state.
+    /// start finds no state. Only the newest failed state is kept.
     /// </summary>
     internal void Fail()
     {
@@ -321,8 +333,16 @@ internal sealed class Generations
             FlushNames();
         }
 
-        _disk.Rename(NameOf(_current), NameOf(_current) + FailedSuffix);
+        string failed = NameOf(_current) + FailedSuffix;
+        _disk.Rename(NameOf(_current), failed);
         _disk.FlushDirectory(string.Empty);
+        foreach (string name in _disk.ListFiles(string.Empty))
+        {
+            if (name.EndsWith(FailedSuffix, StringComparison.Ordinal) && name != failed)
+            {
+                _disk.Delete(name);
+            }
+        }
     }
 
     /// <summary>
@@ -347,6 +367,11 @@ internal sealed class Generations
     /// <param name="database">The database's path.</param>
     internal void Delete(string database)
     {
+        if (_isClosed && Path.GetFileName(database).StartsWith(ImagePrefix, StringComparison.Ordinal))
+        {
+            return;
+        }
+
         foreach (string suffix in FileSuffixes)
         {
             string name = Path.GetFileName(database) + suffix;

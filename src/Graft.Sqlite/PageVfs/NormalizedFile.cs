@@ -10,13 +10,14 @@ internal sealed class NormalizedFile : IPageSource, IDisposable
 {
     private readonly ConnectionFactory _files;
     private readonly string _path;
+    private readonly BlockHashes? _written;
     private VfsFile? _file;
     private bool _isDisposed;
 
-    private NormalizedFile(ConnectionFactory files, string path)
+    private NormalizedFile(ConnectionFactory files, string path, BlockHashes? written)
     {
         files.Retain(path);
-        (_files, _path) = (files, path);
+        (_files, _path, _written) = (files, path, written);
     }
 
     public int PageSize => FixedSettings.PageSize;
@@ -26,11 +27,14 @@ internal sealed class NormalizedFile : IPageSource, IDisposable
     public ulong Checksum { get; private set; }
 
     /// <summary>Opens a file, and reads all of it to compute the checksum.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="path">The file's path.</param>
+    /// <param name="written">The hashes that the pages must match; null if they are unknown.</param>
     /// <exception cref="SqliteException">The file can't be read.</exception>
     /// <exception cref="InvalidDataException">The file is truncated, or its header is not acceptable.</exception>
-    internal static NormalizedFile Open(ConnectionFactory files, string path)
+    internal static NormalizedFile Open(ConnectionFactory files, string path, BlockHashes? written = null)
     {
-        var file = new NormalizedFile(files, path);
+        var file = new NormalizedFile(files, path, written);
         try
         {
             file.Scan();
@@ -96,7 +100,13 @@ internal sealed class NormalizedFile : IPageSource, IDisposable
     private bool TryRead(uint page, Span<byte> destination)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        int code = _file!.Read(destination, (page - 1L) * PageSize);
+        long offset = (page - 1L) * PageSize;
+        int code = _file!.Read(destination, offset);
+        if (_written?.Matches(offset, destination) == false)
+        {
+            code = ResultCode.InputOutputRead;
+        }
+
         return code is ResultCode.Ok or ResultCode.InputOutputShortRead
             ? code == ResultCode.Ok
             : throw new SqliteException(code, $"Can't read page {page} of '{_path}'. Check this node's disk.");

@@ -15,6 +15,7 @@ internal sealed unsafe class PageVfs : IVfs
     /// <summary>The path under which connections open the view. No such file exists.</summary>
     internal const string Path = "/graft-pages/main.db";
 
+    private const int DeleteOnClose = 0x8;
     private const int MainJournal = 0x800;
     private const int StatementJournal = 0x2000;
 
@@ -62,6 +63,12 @@ internal sealed unsafe class PageVfs : IVfs
     /// <inheritdoc/>
     public VfsTable* Table { get; }
 
+    /// <summary>
+    /// If set, temporary files and the target of <c>VACUUM INTO</c> are verified when they are read back, and this
+    /// object receives the hashes of the latest target.
+    /// </summary>
+    internal BlockHashes? CopyHashes { get; init; }
+
     private static ReadOnlySpan<byte> PathBytes => "/graft-pages/main.db"u8;
 
     /// <summary>Frees the VFS, after the last connection is closed.</summary>
@@ -90,7 +97,9 @@ internal sealed unsafe class PageVfs : IVfs
             PageVfs vfs = Of(table);
             if (!IsOwn(path) && (flags & StatementJournal) == 0)
             {
-                return vfs._under->Open(vfs._under, path, file, flags, flagsOut);
+                return vfs.CopyHashes is not null && (flags & (DeleteOnClose | SqliteVfs.MainDatabase)) != 0
+                    ? vfs.OpenVerified(path, file, flags, flagsOut)
+                    : vfs._under->Open(vfs._under, path, file, flags, flagsOut);
             }
 
             file->Methods = null;
@@ -210,6 +219,24 @@ internal sealed unsafe class PageVfs : IVfs
         {
             return CallbackGuard.Fail(exception, ResultCode.InputOutput);
         }
+    }
+
+    // The SqliteVfs above has given each temporary file a name.
+    private int OpenVerified(byte* path, FileHeader* file, int flags, int* flagsOut)
+    {
+        file->Methods = null;
+        if (VfsFile.Open(_under, SqliteLibrary.Text(path), flags, out int code) is { } opened)
+        {
+            BlockHashes hashes = (flags & DeleteOnClose) != 0 ? new BlockHashes() : CopyHashes!;
+            hashes.Truncate(0);
+            ManagedFileMethods.Open(file, new VerifiedFile(opened, hashes));
+            if (flagsOut != null)
+            {
+                *flagsOut = flags;
+            }
+        }
+
+        return code;
     }
 
     // Without exclusive locking, SQLite opens the journal for each write transaction, so the buffers are reused.

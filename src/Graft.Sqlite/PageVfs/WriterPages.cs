@@ -25,7 +25,12 @@ internal sealed class WriterPages : IDisposable
     internal WriterPages(ConnectionFactory files, IPageFile file, PageScratch scratch)
     {
         _view.Show(file, file, version: 0);
-        Factory = files.Over(new PageVfs(files, _view, () => new RollbackJournal(scratch, JournalMemoryBytes)));
+        Factory = files.Over(
+            new PageVfs(files, _view, () => new RollbackJournal(scratch, JournalMemoryBytes))
+            {
+                CopyHashes = CopyHashes,
+            }
+        );
         Factory.Times = files.Times;
         Factory.Writer.IsDiskFull = files.Writer.IsDiskFull;
 
@@ -39,6 +44,9 @@ internal sealed class WriterPages : IDisposable
 
     /// <summary>The connection's own factory.</summary>
     internal ConnectionFactory Factory { get; }
+
+    /// <summary>The hashes of the file that the last <c>VACUUM INTO</c> wrote.</summary>
+    internal BlockHashes CopyHashes { get; } = new();
 
     /// <summary>
     /// The first exception of the file, or an <see cref="InvalidDataException"/> if SQLite wrote a header that fails

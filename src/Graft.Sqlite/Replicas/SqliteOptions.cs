@@ -97,6 +97,9 @@ public sealed record SqliteOptions
     /// <summary>Observes the writes of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; init; }
 
+    /// <summary>Fault injection for tests: called before the settings are loaded from pages, and may throw.</summary>
+    internal Action? InjectSettingsFault { get; init; }
+
     /// <summary>The rule set that this node offers. Tests set an older one to emulate an earlier release.</summary>
     internal SqlRules Rules { get; init; } = SqlRules.Newest;
 

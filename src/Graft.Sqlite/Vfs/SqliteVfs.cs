@@ -96,7 +96,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         private set;
     }
 
-    /// <summary>Makes every read and write fail once it is set; null if the connections are never stopped.</summary>
+    /// <summary>Once set, no file is opened, read, written or deleted; null if connections are never stopped.</summary>
     internal StopFlag? Stop { get; set; }
 
     /// <summary>
@@ -185,6 +185,11 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
             file->Methods = null;
             file->OwnName = null;
             file->Taken = 0;
+            if (vfs.IsStopped)
+            {
+                return ResultCode.InputOutput;
+            }
+
             int injectedCode = vfs.InjectFault?.Invoke(VfsCall.Open, flags & KindMask) ?? 0;
             if (injectedCode > 0)
             {
@@ -260,7 +265,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         try
         {
             VfsTable* under = Of(table)._under;
-            return under->Delete(under, name, flush);
+            return Of(table).IsStopped ? ResultCode.InputOutput : under->Delete(under, name, flush);
         }
         catch (Exception exception)
         {

@@ -88,13 +88,18 @@ internal sealed unsafe class VfsFile : IDisposable
         return code;
     }
 
-    private static bool IsRead(int code) => code is ResultCode.Ok or ResultCode.InputOutputShortRead;
+    /// <summary>Sets the file's length.</summary>
+    /// <returns>The SQLite result code.</returns>
+    internal int Truncate(long length) => _file->Methods->Truncate(_file, length);
 
-    private static VfsFile? Open(VfsTable* vfs, string path, int flags)
+    /// <summary>Opens a file with SQLite's open flags.</summary>
+    /// <returns>Null if it cannot be opened.</returns>
+    internal static VfsFile? Open(VfsTable* vfs, string path, int flags, out int code)
     {
         var file = new VfsFile(vfs, path);
         int flagsOut;
-        if (vfs->Open(vfs, file._name, file._file, flags, &flagsOut) == ResultCode.Ok)
+        code = vfs->Open(vfs, file._name, file._file, flags, &flagsOut);
+        if (code == ResultCode.Ok)
         {
             return file;
         }
@@ -102,4 +107,8 @@ internal sealed unsafe class VfsFile : IDisposable
         file.Dispose();
         return null;
     }
+
+    private static bool IsRead(int code) => code is ResultCode.Ok or ResultCode.InputOutputShortRead;
+
+    private static VfsFile? Open(VfsTable* vfs, string path, int flags) => Open(vfs, path, flags, out _);
 }

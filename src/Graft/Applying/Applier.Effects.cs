@@ -73,9 +73,11 @@ internal sealed partial class Applier
             return;
         }
 
-        if (!State.Executions.HasSwitched)
+        bool isSlow = State.Executions.HasSwitched && MayCommitSlowly(header, body.Span);
+        if (!State.Executions.HasSwitched || (isSlow && !_effects.Parts.IsOpen))
         {
-            // The entry may be the switch, which must not share a transaction with commands.
+            // The entry may be the switch, which must not share a transaction with commands. Reads that run during a
+            // slow commit must see all earlier writes. Staging began with a commit.
             await CommitAsync(work, LastDecided(work));
         }
 
@@ -90,9 +92,15 @@ internal sealed partial class Applier
 
         if (mustCommit || marker is { CommitsEach: true })
         {
-            await CommitAsync(work, entry.Id);
+            await (isSlow ? CommitBesideReadsAsync(work, entry.Id) : CommitAsync(work, entry.Id));
         }
     }
+
+    private bool MayCommitSlowly(in EffectsHeader header, ReadOnlySpan<byte> body) =>
+        (
+            _effects.Parts.IsOpen
+            || (!header.Overflows && Executing!.CommitsSlowly(body.Slice(EffectsHeader.Size, header.EffectsLength)))
+        ) && _disk is { QueriesRunBeside: true };
 
     private async ValueTask StagePartAsync(ApplyWork work, EntryId entry, EffectsPart part)
     {

@@ -5,6 +5,31 @@ namespace Graft;
 /// <summary><content>Serves queries against the state machine.</content></summary>
 internal sealed partial class Applier
 {
+    // All earlier entries must be committed. A read that needs this entry is submitted only after the entry is
+    // reported.
+    private async ValueTask CommitBesideReadsAsync(ApplyWork work, EntryId entry)
+    {
+        _queue.MayOvertake = true;
+        try
+        {
+            AnswerOvertaking();
+            await CommitAsync(work, entry);
+        }
+        finally
+        {
+            _queue.MayOvertake = false;
+        }
+    }
+
+    // Runs on any thread, and only starts the queries.
+    private void AnswerOvertaking()
+    {
+        foreach (PendingRead read in _queue.TakeOvertaking())
+        {
+            _ = AnswerConcurrentlyAsync(read);
+        }
+    }
+
     private async Task AnswerConcurrentlyAsync(PendingRead read)
     {
         try

@@ -125,8 +125,15 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <summary>Wakes the loop to serve any submitted requests.</summary>
     internal void Wake() => _queue.Wake();
 
-    /// <summary>Queries the state machine once everything submitted so far is applied.</summary>
-    internal void Submit(PendingRead read) => _queue.Add(read);
+    /// <summary>Queries a state that includes every entry that has been reported as applied.</summary>
+    internal void Submit(PendingRead read)
+    {
+        _queue.Add(read);
+        if (_queue.MayOvertake)
+        {
+            AnswerOvertaking();
+        }
+    }
 
     /// <summary>Captures the state after everything submitted so far.</summary>
     /// <param name="isWithoutMachine">Whether this node is a witness.</param>

@@ -19,6 +19,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     private Instant _commitAt = Instant.Never;
     private bool _isStopping;
     private bool _isClosed;
+    private volatile bool _mayOvertake;
     private Task? _disposeAfter;
 
     Instant IDeadline.QueuedFor { get; set; } = Instant.Never;
@@ -37,6 +38,13 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
 
     /// <summary>Whether a deadline queue is available to wake this queue.</summary>
     internal bool KeepsDeadlines => deadlines is not null;
+
+    /// <summary>Whether <see cref="TakeOvertaking"/> returns reads.</summary>
+    internal bool MayOvertake
+    {
+        get => _mayOvertake;
+        set => _mayOvertake = value;
+    }
 
     internal Instant Now => deadlines!.Now;
 
@@ -197,16 +205,50 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
 
             if (request is PendingRead read)
             {
-                // From here on, the read's deadline is tracked in the list of running reads.
-                _readsQueued--;
-                _running.Add(read);
-                if (deadlines is not null)
-                {
-                    read.BeginQuery(deadlines.Now);
-                }
+                BeginRead_NeedsLock(read);
             }
 
             return request;
+        }
+    }
+
+    /// <summary>
+    /// Dequeues the reads that may run during the current request. They overtake only entries and commits, because any
+    /// other request may replace the state or declare it wrong.
+    /// </summary>
+    internal List<PendingRead> TakeOvertaking()
+    {
+        List<PendingRead> reads = [];
+        lock (_gate)
+        {
+            bool mayOvertake = _mayOvertake && !_isStopping;
+            for (int left = _requests.Count; left > 0; left--)
+            {
+                object request = _requests.Dequeue();
+                mayOvertake &= request is PendingRead or ApplyWork or CommitRequest;
+                if (mayOvertake && request is PendingRead { Visit: null } read)
+                {
+                    BeginRead_NeedsLock(read);
+                    reads.Add(read);
+                }
+                else
+                {
+                    _requests.Enqueue(request);
+                }
+            }
+        }
+
+        return reads;
+    }
+
+    // From here on, the read's deadline is tracked in the list of running reads.
+    private void BeginRead_NeedsLock(PendingRead read)
+    {
+        _readsQueued--;
+        _running.Add(read);
+        if (deadlines is not null)
+        {
+            read.BeginQuery(deadlines.Now);
         }
     }
 

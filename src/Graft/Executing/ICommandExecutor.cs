@@ -34,4 +34,7 @@ internal interface ICommandExecutor : IAsyncDisposable
 
     /// <summary>Makes the current execution and all later ones fail promptly. Called from any thread.</summary>
     void Stop();
+
+    /// <summary>Like <see cref="Refuse"/>, for a command whose last execution met a bug in the executor.</summary>
+    Execution ReportBug(ExecutionId id, ReadOnlyMemory<byte> command, string message) => Refuse(id, command, message);
 }

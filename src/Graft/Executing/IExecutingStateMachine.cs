@@ -90,4 +90,10 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// </summary>
     /// <returns>Whether the transaction must be committed before the next entry is applied.</returns>
     ValueTask<bool> ApplyEffectsAsync(AppliedEffects effects);
+
+    /// <summary>
+    /// Returns whether the commit of these effects waits for the disk. The node then commits all earlier entries first,
+    /// and starts queries from any thread during that commit. Accepts any bytes.
+    /// </summary>
+    bool CommitsSlowly(ReadOnlySpan<byte> effects) => false;
 }

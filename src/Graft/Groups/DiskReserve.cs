@@ -18,10 +18,11 @@ internal sealed class DiskReserve(IExecutingStateMachine machine, ApplyPipeline 
     private long Portion => Reserve / 16;
 
     // The free space that the next snapshot and the state's pending growth will take.
-    private long CommittedBytes =>
-        (machine.StateBytes is > 0 and var bytes ? bytes : snapshots.NewestBytes) + machine.PendingBytes;
+    private long CommittedBytes => SnapshotBytes + machine.PendingBytes;
 
-    /// <summary>Takes a snapshot if half of the reserve is used, and compacting the log would free space.</summary>
+    private long SnapshotBytes => machine.StateBytes is > 0 and var bytes ? bytes : snapshots.NewestBytes;
+
+    /// <summary>Takes a snapshot if half of the reserve is used, the snapshot fits, and it would free space.</summary>
     internal void ConsiderSnapshot()
     {
         if (
@@ -29,6 +30,7 @@ internal sealed class DiskReserve(IExecutingStateMachine machine, ApplyPipeline 
             && !apply.IsStaging
             && apply.BytesSinceSnapshot > Portion
             && machine.FreeBytes - CommittedBytes < Reserve / 2
+            && machine.FreeBytes >= SnapshotBytes
         )
         {
             snapshots.Begin();

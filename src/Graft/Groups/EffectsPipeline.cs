@@ -413,6 +413,9 @@ internal sealed class EffectsPipeline
                 _queue.RemoveFirstDispatched();
                 _intake.Drop(next.Write);
                 return Progress.Continue;
+            case JobState.Failed when job.Failure is ExecutorBugException bug && next.Bug is null:
+                next.Bug = bug.Message;
+                return Progress.Reset;
             case JobState.Failed:
                 if (job.Failure is not RejectedException rejection)
                 {

@@ -78,7 +78,10 @@ internal sealed class LeaderExecutor(
         {
             counters.CountReset();
             Runner?.Stop();
-            (Runner, _isWanted, NextDeadline) = (null, false, services.Clock.Now + StopLimit);
+
+            // An executor that is still being opened waits for the applier, and runs no command that could be stuck.
+            NextDeadline = Runner is null ? Instant.Never : services.Clock.Now + StopLimit;
+            (Runner, _isWanted) = (null, false);
         }
     }
 

@@ -123,7 +123,7 @@ internal sealed class WriteDispatcher(
         LogIndex index = core.Log.Last.Index + (ulong)(queue.DispatchedCount + next.EntriesAhead + 1);
         AppliedAt at = _clock.After(envelope.WallTicks).At(index, envelope.WallTicks, envelope.Seed);
         var id = new ExecutionId(core.Term.Value, ++_executions);
-        next.Job = new ExecutionJob(write, id, apply.LastExecution, at) { NeedsIndex = needsIndex };
+        next.Job = new ExecutionJob(write, id, apply.LastExecution, at) { NeedsIndex = needsIndex, Bug = next.Bug };
         runner.Add(next.Job);
         return Decision.Dispatch;
     }

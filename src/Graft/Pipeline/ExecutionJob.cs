@@ -20,6 +20,9 @@ internal sealed class ExecutionJob(PendingWrite write, ExecutionId id, Execution
     /// <summary>Whether the execution is valid only at the index in <see cref="At"/>.</summary>
     internal bool NeedsIndex { get; init; }
 
+    /// <inheritdoc cref="QueuedWrite.Bug"/>
+    internal string? Bug { get; init; }
+
     internal JobState State => Interlocked.CompareExchange(ref _state, JobState.Queued, JobState.Queued);
 
     /// <summary>The execution whose state this execution started from.</summary>

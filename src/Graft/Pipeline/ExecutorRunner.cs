@@ -278,7 +278,11 @@ internal sealed class ExecutorRunner
     private void Execute(ExecutionJob job)
     {
         Execution execution;
-        if (_crashes.Begin(job.Command.Span) is not { } refusal)
+        if (job.Bug is { } bug)
+        {
+            execution = _executor.ReportBug(job.Id, job.Command, bug);
+        }
+        else if (_crashes.Begin(job.Command.Span) is not { } refusal)
         {
             execution = _executor.Execute(job.Id, job.Command, job.At);
             _counters.CountExecution();

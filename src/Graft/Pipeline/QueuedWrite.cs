@@ -16,6 +16,9 @@ internal sealed class QueuedWrite(PendingWrite write, long wallTicks, ulong seed
     /// <summary>The number of entries that preceded the final entry when the command was last executed.</summary>
     internal int EntriesAhead { get; set; }
 
+    /// <summary>The error to log instead of executing the command again, or null.</summary>
+    internal string? Bug { get; set; }
+
     internal EntryEnvelope Envelope =>
         new(
             IsFenced ? WriteForm.Fence : write.Form,

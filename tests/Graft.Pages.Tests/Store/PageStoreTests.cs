@@ -223,6 +223,27 @@ public sealed class PageStoreTests
     }
 
     [Fact]
+    public void A_full_disk_cancels_the_query_that_retains_the_journal()
+    {
+        int waits = 0;
+        using PageStore store = OpenWithPages(
+            4,
+            Small with
+            {
+                RetainedBytesMax = long.MaxValue,
+                OnDiskFull = () => ++waits < 50,
+            }
+        );
+        store.Fold();
+        using PagePin query = store.Pin(PinKind.Cancelable);
+        _disk.QuotaBytes = _disk.UsedBytes + (30 * PageSize);
+
+        CommitMany(store, 100);
+
+        Assert.True(query.IsCanceled);
+    }
+
+    [Fact]
     public void A_journal_that_is_larger_than_the_free_space_is_folded_in_steps()
     {
         using PageStore store = OpenWithPages(0, Small with { FoldBytes = long.MaxValue });

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Pages;
 using Graft.Simulation.Disks;
+using Graft.Storage;
 using Graft.Testing;
 
 namespace Graft.Sqlite.Tests;
@@ -87,7 +88,7 @@ public sealed class ExecutorFailureTests
         int points = 0;
         executor.InjectFault = () => _ = ++points == 8 ? throw new FormatException("bug") : 0;
 
-        await Assert.ThrowsAsync<RejectedException>(() =>
+        await Assert.ThrowsAsync<ExecutorBugException>(() =>
             database.ExecuteAsync("INSERT INTO t VALUES (randomblob(2e4))")
         );
 
@@ -192,6 +193,71 @@ public sealed class ExecutorFailureTests
         await Assert.ThrowsAsync<SqliteException>(() => database.ExecuteAsync("VACUUM"));
 
         disk.StopFaults();
+    }
+
+    [Fact]
+    public async Task A_vacuumed_copy_that_changes_on_disk_is_a_fault()
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await database.ExecuteAsync("CREATE TABLE t(a INTEGER PRIMARY KEY)");
+        var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
+        executor.InjectFault = () =>
+        {
+            foreach (string name in disk.ListFiles("").Where(IsImage))
+            {
+                using IDiskFile file = disk.Open(name, DiskAccess.ReadWrite);
+                file.Write("X"u8, PageSize + 1000);
+            }
+        };
+
+        SqliteException failure = await Assert.ThrowsAsync<SqliteException>(() => database.ExecuteAsync("VACUUM"));
+
+        Assert.Equal(ResultCode.InputOutputRead, failure.Code);
+
+        static bool IsImage(string name) => name.StartsWith("image-", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("VACUUM", 1)]
+    [InlineData("VACUUM", 2)]
+    [InlineData("INSERT INTO t VALUES (1)", 1)]
+    [InlineData("INSERT INTO t VALUES (1)", 2)]
+    public async Task An_executor_that_outlives_the_state_machine_leaves_the_directory_alone(string sql, int point)
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Disk = disk,
+                Inline = true,
+            }
+        );
+        await database.ExecuteAsync("CREATE TABLE t(a INTEGER PRIMARY KEY)");
+        var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
+        IReadOnlyList<string> files = [];
+        executor.InjectFault = () =>
+        {
+            if (--point == 0)
+            {
+                executor.Stop();
+                Assert.True(database.Machine.DisposeAsync().AsTask().IsCompletedSuccessfully);
+
+                // The directory's next owner uses the same names.
+                for (int number = 1; number < 10; number++)
+                {
+                    disk.DeleteIfExists($"image-{number}.db");
+                    disk.Open($"image-{number}.db", DiskAccess.Create).Dispose();
+                }
+
+                files = disk.ListFiles("");
+            }
+        };
+
+        await Assert.ThrowsAsync<OperationCanceledException>(() => database.ExecuteAsync(sql));
+        await executor.DisposeAsync();
+
+        Assert.Equal(files, disk.ListFiles(""));
     }
 
     [Fact]

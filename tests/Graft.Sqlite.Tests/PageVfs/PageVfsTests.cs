@@ -270,6 +270,23 @@ public sealed class PageVfsTests
     }
 
     [Fact]
+    public void A_flipped_bit_in_a_sorter_file_fails_the_statement()
+    {
+        bool flips = false;
+        var disk = new WatchedDisk(new MemoryDisk()) { WrapFile = file => new BitFlippingFile(file, () => flips) };
+        using var database = new PagedDatabase(otherFiles: disk);
+        database.Commit($"CREATE TABLE t(a, b); {Insert(700, 4000)}");
+        SqliteConnection connection = database.Session.Connection;
+        connection.Execute("PRAGMA cache_size=10; CREATE INDEX sound ON t(b, a)");
+        Assert.Equal("ok", connection.Scalar("PRAGMA integrity_check"));
+        flips = true;
+
+        SqliteException failure = Assert.Throws<SqliteException>(() => connection.Execute("CREATE INDEX i ON t(b)"));
+
+        Assert.Equal(ResultCode.InputOutput, ResultCode.Primary(failure.Code));
+    }
+
+    [Fact]
     public void A_spilled_journal_returns_the_newest_bytes_after_overwrites_and_reuse()
     {
         using var database = new PagedDatabase();

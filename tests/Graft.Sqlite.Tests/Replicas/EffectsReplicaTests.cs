@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Graft.Consensus;
 using Graft.Pages;
 using Graft.Simulation.Disks;
 using Graft.Testing;
@@ -250,6 +251,41 @@ public sealed class EffectsReplicaTests
         await replica.CommitAsync();
 
         Assert.True(wasServed);
+    }
+
+    [Fact]
+    public async Task An_idle_node_retries_a_failed_load_of_its_accountsAsync()
+    {
+        var time = new Graft.Tests.Support.VirtualTime();
+        int failures = 2;
+        await using DrivenReplica first = await CreateAsync();
+        await using DrivenReplica replica = await first.AfterPowerLossAsync(options =>
+            options with
+            {
+                Time = time,
+                InjectSettingsFault = () => _ = failures-- > 0 ? throw new IOException("transient") : 0,
+            }
+        );
+
+        time.MoveToNext().ForEach(static fire => fire());
+        Assert.False(replica.Machine.KnowsAccounts);
+        time.MoveToNext().ForEach(static fire => fire());
+
+        Assert.True(replica.Machine.KnowsAccounts);
+        Assert.Single(replica.Alarms);
+    }
+
+    [Fact]
+    public void Only_the_newest_failed_state_is_kept()
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1));
+        foreach (int number in (int[])[7, 2])
+        {
+            disk.Open($"state-{number:x16}.db", Graft.Storage.DiskAccess.Create).Dispose();
+            new Generations(disk, "/").Fail();
+        }
+
+        Assert.Equal(["state-0000000000000002.db.failed"], disk.ListFiles(""));
     }
 
     [Fact]

@@ -33,6 +33,14 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
 
     public long StateBytes { get; set; }
 
+    public bool QueriesRunBeside => BeforeSlowCommit is not null;
+
+    /// <summary>Delays the commit of the command <c>settings</c> until the returned task completes.</summary>
+    internal Func<Task>? BeforeSlowCommit { get; set; }
+
+    /// <summary>Delays the opening of an executor until the returned task completes.</summary>
+    internal Func<Task>? BeforeOpen { get; set; }
+
     /// <summary>Whether an executor was open when the machine was disposed. Null before the disposal.</summary>
     internal bool? WasDisposedWithExecutor { get; private set; }
 
@@ -91,13 +99,16 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
         return new([.. store.Rows.Select(static row => new StateRow(Convert.FromHexString(row.Key), row.Value))]);
     }
 
-    public ValueTask<ICommandExecutor> OpenExecutorAsync(ExecutionId last, int partBytesMax)
+    public bool CommitsSlowly(ReadOnlySpan<byte> effects) => effects.EndsWith(":settings"u8);
+
+    public async ValueTask<ICommandExecutor> OpenExecutorAsync(ExecutionId last, int partBytesMax)
     {
+        await (BeforeOpen?.Invoke() ?? Task.CompletedTask);
         Assert.Null(Executor);
         Assert.Equal(store.Items, _items);
         OnOpen?.Invoke();
         ExecutorsOpened++;
-        return new(Executor = new ToyExecutor(this, [.. store.Items], partBytesMax));
+        return Executor = new ToyExecutor(this, [.. store.Items], partBytesMax);
     }
 
     public ValueTask ApplyAsync(CommandBatch batch)
@@ -148,14 +159,20 @@ internal sealed class ToyExecutingMachine(ToyStore store) : IExecutingStateMachi
             _items.Add(item);
         }
 
-        return false;
+        return fields is [_, "settings"];
     }
 
-    public ValueTask CommitAsync(StateCommit commit)
+    public bool TryLeaveOpen() => BeforeSlowCommit is not null;
+
+    public async ValueTask CommitAsync(StateCommit commit)
     {
         Assert.Equal(0, StagedParts);
+        if (_items is [.., "settings"] && BeforeSlowCommit is { } delay)
+        {
+            await delay();
+        }
+
         store.Commit(_items, commit);
-        return ValueTask.CompletedTask;
     }
 
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>

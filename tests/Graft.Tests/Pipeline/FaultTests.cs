@@ -86,6 +86,61 @@ public sealed class FaultTests
         });
 
     [Fact]
+    public void A_bug_while_parts_are_read_becomes_the_result_of_that_write() =>
+        ToyCluster.Play(async cluster =>
+        {
+            cluster["a"].Amend = static (command, execution) =>
+                command == "two" ? execution with { Parts = new FailingParts() } : execution;
+
+            Task<string>[] writes = [cluster.WriteAsync("one"), cluster.WriteAsync("two"), cluster.WriteAsync("three")];
+
+            Assert.Contains("a bug", await writes[1], StringComparison.Ordinal);
+            Assert.Equal(["1:one", "2:three"], [await writes[0], await writes[2]]);
+            Assert.Equal("a", cluster.Leader);
+            await cluster.AssertStateAsync("one,three");
+        });
+
+    [Fact]
+    public void An_executor_that_is_slow_to_open_is_not_reported_as_stuck() =>
+        ToyCluster.Play(async cluster =>
+        {
+            cluster["b"].BeforeOpen = () => cluster.DelayAsync(8000);
+            await cluster.TransferAsync("a", "b");
+            Task write = cluster.WriteAsync("one", new WriteOptions { IsLocalOnly = true }, on: "b");
+            await cluster.DelayAsync(50);
+            await cluster.TransferAsync("b", "a");
+
+            await cluster.DelayAsync(6000);
+
+            Assert.Null(cluster.Status("b").Problem);
+            await cluster.DelayAsync(3000);
+            await ToyCluster.AssertRejectedAsync(RejectReason.NotLeader, write);
+            Assert.Null(cluster["b"].Executor);
+        });
+
+    [Fact]
+    public void A_local_read_during_a_slow_commit_returns_at_once_and_sees_earlier_writes() =>
+        ToyCluster.Play(async cluster =>
+        {
+            GraftNode node = cluster.Nodes.Nodes["a"];
+            bool isCommitting = false;
+            cluster["a"].BeforeSlowCommit = () =>
+            {
+                isCommitting = true;
+                return cluster.DelayAsync(1000);
+            };
+            await cluster.WriteAsync("one");
+            Task<string> slow = cluster.WriteAsync("settings");
+            await cluster.UntilAsync(() => isCommitting);
+
+            Assert.Equal("one", await MemoryCluster.ReadAsync(node, ReadConsistency.Local));
+
+            Assert.False(slow.IsCompleted);
+            Assert.Equal("one,settings", await MemoryCluster.ReadAsync(node));
+            Assert.Equal("2:settings", await slow);
+        });
+
+    [Fact]
     public void Effects_that_do_not_fit_on_the_disk_are_rejected_and_forgotten() =>
         ToyCluster.Play(async cluster =>
         {
@@ -110,6 +165,12 @@ public sealed class FaultTests
             await SetFreeAsync(1_300_000);
 
             await ToyCluster.AssertRejectedAsync(RejectReason.DiskFull, cluster.WriteAsync("insert"));
+            await cluster.WriteAsync("delete");
+            await cluster.DelayAsync(50);
+            Assert.Equal(EntryId.Zero, (await cluster.Group("b").StatusAsync()).LastSnapshot);
+
+            // A snapshot that can't fit would only fill the disk.
+            await SetFreeAsync(900_000);
             await cluster.WriteAsync("delete");
             await cluster.DelayAsync(50);
             Assert.Equal(EntryId.Zero, (await cluster.Group("b").StatusAsync()).LastSnapshot);
@@ -262,4 +323,15 @@ public sealed class FaultTests
             },
             isSwitched: false
         );
+
+    // Fails after more parts than the leader reads ahead, so that some are in the log.
+    private sealed class FailingParts : IEffectsParts
+    {
+        private int _left = 10;
+
+        public long BytesMax => 10;
+
+        public int Read(Span<byte> part) =>
+            _left-- > 0 ? 1 : throw new ExecutorBugException("a bug");
+    }
 }
