@@ -15,7 +15,7 @@ public sealed class LogReplayTests
     [Fact]
     public void A_request_fails_if_the_state_machine_has_failed_since_the_previous_one()
     {
-        var host = new ReplayHost();
+        var host = new ReplayHost(onIneffective: null);
         ((IApplierHost)host).ApplyHalted(new ApplyHaltedException(new GroupId(1), new LogIndex(1), "bad page"));
 
         Assert.True(host.RequestAsync(static () => { }).IsFaulted);
