@@ -19,7 +19,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     private readonly ReplicaServices _services;
     private readonly Reexecutor? _reexecutor;
+#pragma warning disable CA2213 // Disposed by DisposeAsync, on the writer thread.
     private volatile IReplica? _replica;
+#pragma warning restore CA2213
 
     // A replica of the other mode that is receiving a state, and takes over when that state is committed.
     private IReplica? _successor;

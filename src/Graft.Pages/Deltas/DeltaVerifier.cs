@@ -7,7 +7,9 @@ namespace Graft.Pages;
 internal sealed class DeltaVerifier(int pageSize) : IPageFile
 {
     private readonly byte[] _contents = new byte[pageSize];
+#pragma warning disable CA1859 // Reset assigns other sources, in a tuple that the analyzer overlooks.
     private IPageSource _before = new EmptyFile(pageSize);
+#pragma warning restore CA1859
     private uint _page;
 
     // The sum of the hashes of all pages except _page.

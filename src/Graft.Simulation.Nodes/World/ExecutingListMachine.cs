@@ -3,6 +3,8 @@ using System.Globalization;
 
 namespace Graft.Simulation.Nodes;
 
+#pragma warning disable CA1001 // The node disposes the executor, which this class only checks.
+
 /// <summary>
 /// A stored list machine that switches to effects replication. Checks that effects reach only the state on which they
 /// were executed, whole and with the timestamps that the executor saw.

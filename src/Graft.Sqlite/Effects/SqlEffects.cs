@@ -91,8 +91,8 @@ internal readonly ref struct SqlEffects
     /// <summary>Writes the header and the fields of a replacement. The last bytes of the file follow.</summary>
     internal static void WriteReplacement(Span<byte> effects, ReplacementCause cause, uint pageCount, ulong checksum)
     {
-        const EffectsTraits Traits = EffectsTraits.ChangesSettings | EffectsTraits.ChangesSchema;
-        WriteHeader(effects, PageChange.Replacement, Traits, rowIdBytes: 0);
+        const EffectsTraits Everything = EffectsTraits.ChangesSettings | EffectsTraits.ChangesSchema;
+        WriteHeader(effects, PageChange.Replacement, Everything, rowIdBytes: 0);
         Span<byte> fields = effects.Slice(HeaderBytes, ReplacementBytes);
         fields[0] = (byte)cause;
         BinaryPrimitives.WriteUInt32LittleEndian(fields[1..], pageCount);

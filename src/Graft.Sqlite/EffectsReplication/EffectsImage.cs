@@ -15,7 +15,9 @@ internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, Page
     private const int PageBytes = FixedSettings.PageSize;
     private const int PagesPerWrite = 256;
 
+#pragma warning disable CA2213 // Disposed through Interlocked.Exchange.
     private ReaderPin? _pin = pin;
+#pragma warning restore CA2213
     private bool _isSound;
 
     public void Dispose() => Interlocked.Exchange(ref _pin, null)?.Dispose();

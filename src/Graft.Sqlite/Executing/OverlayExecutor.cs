@@ -14,7 +14,9 @@ internal sealed partial class OverlayExecutor : SqlExecutor
     private readonly DeltaWriter _deltas;
     private readonly CorruptionCheck _corruption;
     private WriterPages? _writerPages;
+#pragma warning disable CA2213 // Disposed by the check that opens it, and kept for its failure.
     private ReaderPages? _checkedPages;
+#pragma warning restore CA2213
     private ExecutorConnection? _connection;
 
     internal OverlayExecutor(ExecutorHost host, Func<ExecutorPin> pin, ExecutionId last, int partBytesMax)

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;

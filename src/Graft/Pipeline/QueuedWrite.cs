@@ -1,5 +1,3 @@
-using Graft.Network;
-
 namespace Graft;
 
 /// <summary>A write in the leader's queue, with the values that were stamped on admission.</summary>

@@ -117,7 +117,7 @@ public sealed class EffectsArchiveTests : IAsyncLifetime
     [Fact]
     public async Task A_request_in_parts_is_found_at_the_entry_that_applied_it()
     {
-        byte[] whole = Insert(4, isLarge: false);
+        byte[] whole = InsertCommand(4, isLarge: false);
         await ExecuteAsync(CommandParts.EncodeBegin(whole.Length), 4);
         var begin = new LogIndex((ulong)Last);
         await ExecuteAsync(CommandParts.EncodePart(begin, 0, whole), 4);
@@ -129,7 +129,7 @@ public sealed class EffectsArchiveTests : IAsyncLifetime
         Assert.Equal([1, 2, 4], await _archive.RestoreAsync(RestorePoint.Newest));
     }
 
-    private static byte[] Insert(int number, bool isLarge) =>
+    private static byte[] InsertCommand(int number, bool isLarge) =>
         SqlWire.Encode(
             new SqlRequest([
                 new($"INSERT INTO t VALUES ('n{number}')"),
@@ -146,7 +146,7 @@ public sealed class EffectsArchiveTests : IAsyncLifetime
         await InsertAsync(4);
         await InsertAsync(5, Fate.WrongBase);
         await InsertAsync(6, Fate.Aborted, isLarge: true);
-        _archive.Append(Insert(7, isLarge: false), minute: 7);
+        _archive.Append(InsertCommand(7, isLarge: false), minute: 7);
         _states.Add(_states[^1]);
         await InsertAsync(8, isLarge: true);
         await ExecuteAsync([SqlFormat.Version, (byte)SqlCommandKind.Vacuum], minute: 9);
@@ -159,7 +159,7 @@ public sealed class EffectsArchiveTests : IAsyncLifetime
 
     private async Task InsertAsync(int number, Fate fate = Fate.Applied, bool isLarge = false)
     {
-        await ExecuteAsync(Insert(number, isLarge), number, fate);
+        await ExecuteAsync(InsertCommand(number, isLarge), number, fate);
         _states[^1] = fate == Fate.Applied ? [.. _states[^1], number] : _states[^1];
     }
 

@@ -28,9 +28,9 @@ public sealed class StoreThreadTests
         long reads = 0;
         Task[] readers =
         [
-            StartReader(PinKind.Cancelable),
-            StartReader(PinKind.Cancelable),
-            StartReader(PinKind.Protected),
+            ReadUntilDoneAsync(PinKind.Cancelable),
+            ReadUntilDoneAsync(PinKind.Cancelable),
+            ReadUntilDoneAsync(PinKind.Protected),
         ];
 
         ulong version = 1;
@@ -56,7 +56,7 @@ public sealed class StoreThreadTests
         Assert.True(SpinWait.SpinUntil(() => store.Sizes.JournalBytes < 30 * PageSize, HangLimit.Duration));
         Assert.Null(store.Failure);
 
-        Task StartReader(PinKind kind) =>
+        Task ReadUntilDoneAsync(PinKind kind) =>
             Task.Factory.StartNew(
                 () =>
                 {

@@ -106,7 +106,8 @@ public sealed class EffectsClusterTests
 
             await cluster["b"].AgreeAsync(cancellation: None);
             await Assert.ThrowsAsync<RejectedException>(async () =>
-                await cluster["b"].Group.WriteAsync(cluster["b"].Machine.SwitchCommand(onlyIfNew: true))
+                await cluster["b"]
+                    .Group.WriteAsync(cluster["b"].Machine.SwitchCommand(onlyIfNew: true), cancellation: None)
             );
 
             await cluster.WriteAsync("b", Insert);

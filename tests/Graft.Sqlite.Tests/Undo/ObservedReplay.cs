@@ -47,7 +47,7 @@ internal sealed class ObservedReplay : IWriterObserver, IAsyncDisposable
     public void Missed(LogIndex index, string reason) => ForEach(each => each.Missed(index, reason));
 
     public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema) =>
-        _histories.Count(each => each.BeginEntry(index, schema)) > 0;
+        _histories.Aggregate(false, (clears, each) => clears | each.BeginEntry(index, schema));
 
     public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
     {

@@ -1,4 +1,3 @@
-using Graft.Consensus;
 using Graft.Storage;
 using Graft.Tests.Support;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using Graft.Network;
 using Graft.Tests.Machines;
 
 namespace Graft.Tests.Pipeline;
@@ -80,7 +79,7 @@ internal sealed class ToyCluster
         await Group().ResolveAsync(new WriteId(default, write.Session, write.Sequence));
 
     internal async Task TransferAsync(string from, string to) =>
-        await Group(from).TransferLeadershipAsync(Nodes.Nodes[to].Id, TimeSpan.FromSeconds(1));
+        await Group(from).TransferLeadershipAsync(Nodes.Nodes[to].Id, TimeSpan.FromSeconds(1), CancellationToken.None);
 
     internal Task DelayAsync(int milliseconds) => Nodes.World.DelayAsync(TimeSpan.FromMilliseconds(milliseconds));
 
