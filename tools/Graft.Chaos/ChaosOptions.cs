@@ -7,7 +7,7 @@ internal sealed record ChaosOptions
 {
     internal const string Usage = """
         usage: ./chaos [--layer run|start] [--minutes M] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
-                       [--released COMMIT] [--only TEXT]
+                       [--released COMMIT] [--replication effects|statements] [--only TEXT]
                ./chaos --gigabytes N [--rows N] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                ./chaos --judge FILE
           Starts three machines as real processes, injects faults, and checks the history that the clients observed.
@@ -21,6 +21,8 @@ internal sealed record ChaosOptions
           --keep DIRECTORY   where to keep logs, data and histories. By default, they are kept only after a failure
           --released COMMIT  with --layer start: build that commit, start its nodes, and upgrade and downgrade them one
                              at a time. The run lasts until the last node runs the current version
+          --replication MODE with --layer start: what the cluster replicates (default: as in graft start). With
+                             --released, effects ends the upgrade with the switch, under load and faults
           --only TEXT        inject only faults whose names contain this text, such as 'disk lost'
           --gigabytes N      compare a database of this size with one a tenth as large. Fails if a measurement grows
                              faster than the data. Each of four nodes needs six times this size in disk space
@@ -61,6 +63,9 @@ internal sealed record ChaosOptions
     /// <summary>The commit of the release that the nodes run at first.</summary>
     internal string? Released { get; private init; }
 
+    /// <summary>The value of <c>graft start --replication</c>; null for that option's default.</summary>
+    internal string? Replication { get; private init; }
+
     /// <summary>Restricts faults to those whose names contain this string.</summary>
     internal string Only { get; private init; } = "";
 
@@ -82,6 +87,7 @@ internal sealed record ChaosOptions
         )
         + string.Create(CultureInfo.InvariantCulture, $" --seed {Seed}")
         + (Released is null ? "" : $" --released {Released}")
+        + (Replication is null ? "" : $" --replication {Replication}")
         + (Only.Length == 0 ? "" : $" --only '{Only}'")
         + (HasNamespaces is { } has ? $" --network {(has ? "namespaces" : "loopback")}" : "");
 
@@ -119,10 +125,17 @@ internal sealed record ChaosOptions
                 },
                 "--judge" => options with { Judged = value },
                 "--released" when value.All(char.IsAsciiLetterOrDigit) => options with { Released = value },
+                "--replication" when value is "effects" or "statements" => options with { Replication = value },
                 "--only" => options with { Only = value },
                 "--keep" => options with { Keep = Path.GetFullPath(value) },
-                "--layer" or "--minutes" or "--seed" or "--network" or "--released" or "--gigabytes" or "--rows" =>
-                    throw new FormatException($"Invalid value '{value}' for {name}."),
+                "--layer"
+                or "--minutes"
+                or "--seed"
+                or "--network"
+                or "--released"
+                or "--replication"
+                or "--gigabytes"
+                or "--rows" => throw new FormatException($"Invalid value '{value}' for {name}."),
                 _ => throw new FormatException($"Unknown option '{name}'."),
             };
         }
@@ -130,6 +143,11 @@ internal sealed record ChaosOptions
         if (options.Released is not null && options.Layer != "start")
         {
             throw new FormatException("--released requires --layer start.");
+        }
+
+        if (options.Replication is not null && options.Layer != "start")
+        {
+            throw new FormatException("--replication requires --layer start.");
         }
 
         if (options.Gigabytes is not null && options.Layer.Length > 0)

@@ -51,6 +51,40 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
             cancellation
         );
 
+    /// <summary>Switches the cluster to effects replication.</summary>
+    /// <returns>An error message on timeout; otherwise null.</returns>
+    internal Task<string?> SwitchToEffectsAsync(CancellationToken cancellation) =>
+        InsistAsync(
+            async () =>
+            {
+                (int code, string output) = await TypeAsync(
+                    cancellation,
+                    "configuration",
+                    "set",
+                    "replication=effects",
+                    "--yes"
+                );
+                return code == 0 ? null : output;
+            },
+            cancellation
+        );
+
+    /// <summary>Waits until the cluster reports a replication mode.</summary>
+    /// <returns>An error message on timeout; otherwise null.</returns>
+    internal Task<string?> WaitForReplicationAsync(string mode, CancellationToken cancellation) =>
+        InsistAsync(
+            async () =>
+            {
+                (int _, string output) = await TypeAsync(cancellation, "status", "--json");
+                return output
+                    .Replace(" ", "", StringComparison.Ordinal)
+                    .Contains($"\"replication\":\"{mode}\"", StringComparison.Ordinal)
+                    ? null
+                    : output;
+            },
+            cancellation
+        );
+
     /// <summary>Retries an action until it succeeds or times out.</summary>
     /// <param name="attempt">The action. Returns null on success, otherwise an error message.</param>
     /// <param name="cancellation">Cancels the run.</param>

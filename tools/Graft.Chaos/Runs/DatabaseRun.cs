@@ -36,6 +36,8 @@ internal sealed class DatabaseRun : LayerRun
     protected override IReadOnlyList<string> InstalledAtFirst =>
         _released is null ? base.InstalledAtFirst : [Environment.ProcessPath!, _released.Command];
 
+    private ClusterCommands Commands => new(Machines, Nodes);
+
     public override void Dispose()
     {
         Array.ForEach(_clients, static client => client.Dispose());
@@ -65,7 +67,7 @@ internal sealed class DatabaseRun : LayerRun
         }
 
         Console.WriteLine(_hasLogins ? "  with authentication and TLS" : "  without authentication or TLS");
-        var commands = new ClusterCommands(Machines, Nodes);
+        ClusterCommands commands = Commands;
         _faults = new DatabaseFaults(
             Machines,
             Nodes,
@@ -84,7 +86,7 @@ internal sealed class DatabaseRun : LayerRun
 
     protected override async Task BeginAsync(CancellationToken cancellation)
     {
-        var commands = new ClusterCommands(Machines, Nodes);
+        ClusterCommands commands = Commands;
         if (_released is not null)
         {
             _rollout = new Rollout(Machines, commands, InstalledAtFirst, Timeline, Findings, Random.Fork());
@@ -165,7 +167,13 @@ internal sealed class DatabaseRun : LayerRun
             await Task.Delay(200, cancellation);
         }
 
-        return true;
+        if (Options.Replication == "effects")
+        {
+            await SwitchAsync(cancellation);
+        }
+
+        // After a switch, the new mode must also meet some faults.
+        return Options.Replication != "effects";
     }
 
     protected override async Task JudgeAsync(string when, CancellationToken cancellation)
@@ -202,6 +210,10 @@ internal sealed class DatabaseRun : LayerRun
         }
 
         await JudgeAsync("at the end", cancellation);
+        if (Options.Replication is { } mode && await Commands.WaitForReplicationAsync(mode, cancellation) is { } wrong)
+        {
+            Findings.Add($"the cluster doesn't replicate {mode} {wrong}");
+        }
     }
 
     protected override string Describe()
@@ -220,6 +232,19 @@ internal sealed class DatabaseRun : LayerRun
         return timeout;
     }
 
+    // A fault overlaps the switch, so the command may have to be repeated.
+    private async Task SwitchAsync(CancellationToken cancellation)
+    {
+        Timeline.Begin("switched to effects", "all machines");
+        Task fault = NewFaults().MakeAsync(Random.Fork(), cancellation);
+        string? wrong = await Commands.SwitchToEffectsAsync(cancellation);
+        await fault;
+        if (wrong is not null)
+        {
+            Findings.Add($"all nodes are upgraded, but the switch to effects replication still fails {wrong}");
+        }
+    }
+
     // Use a long election timeout: on a busy machine, a leader is often silent for half a second.
     private string[] StartOf(int machine, IReadOnlyList<string> cluster) =>
         [
@@ -231,6 +256,9 @@ internal sealed class DatabaseRun : LayerRun
             "data",
             "--election-timeout",
             "3s",
+            .. Options.Replication is { } mode && _released is null
+                ? ["--replication", mode]
+                : (ReadOnlySpan<string>)[],
             .. _hasLogins ? [] : (ReadOnlySpan<string>)["--allow-anonymous"],
         ];
 
