@@ -34,6 +34,9 @@ internal sealed class ExampleProcess : IAsyncDisposable
         }
     }
 
+    /// <summary>The process ID.</summary>
+    internal int Id => _process.Id;
+
     /// <summary>Returns the path of a project's build output.</summary>
     internal static string PathOf(string project)
     {

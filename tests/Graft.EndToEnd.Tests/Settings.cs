@@ -13,6 +13,9 @@ internal static class Settings
     /// <summary>The database size, in MiB.</summary>
     internal static int DatabaseSize => Number("GRAFT_DATABASE_MB", 4);
 
+    /// <summary>The size of the largest writes under effects replication, in MiB; zero to skip those tests.</summary>
+    internal static int WriteSize => Number("GRAFT_WRITE_MB", 0);
+
     /// <summary>Whether to install the third-party applications that ./test skips by default.</summary>
     internal static bool HasAllApplications => Number("GRAFT_APPLICATIONS", 0) != 0;
 
