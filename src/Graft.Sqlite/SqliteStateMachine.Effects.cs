@@ -45,6 +45,9 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
     internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
 
+    /// <summary>Pins the committed pages, for the simulator's comparisons; null under statement replication.</summary>
+    internal ExecutorPin? PinPages() => (_replica as EffectsReplica)?.PinForExecutor();
+
     /// <summary>Encodes the command that switches to effects replication, and agrees on an engine if needed.</summary>
     /// <param name="onlyIfNew">Whether the leader must reject the command for a database that already exists.</param>
     internal byte[] SwitchCommand(bool onlyIfNew) =>

@@ -73,6 +73,56 @@ public sealed class SqliteWorldTests
     }
 
     [Fact]
+    public void A_cluster_switches_to_effects_replication_under_load_and_faults()
+    {
+        Subject subject = SqliteSubject.Make(effects: EffectsStart.UnderLoad);
+        var settings = new NodeRunSettings
+        {
+            Seconds = 2,
+            HasLosses = false,
+            Subject = subject,
+        };
+
+        NodeSeedReport report = NodeWorld.Run(742, settings);
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+        Assert.Contains(nameof(EffectsMark.EffectsApplied), report.Marks);
+        Assert.Contains(nameof(EffectsMark.PartsApplied), report.Marks);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void Pinned_pages_stay_unchanged_in_a_cluster_that_starts_with_effects_replication()
+    {
+        Subject subject = SqliteSubject.Make(effects: EffectsStart.AtCreation);
+        var settings = new NodeRunSettings
+        {
+            Seconds = 2,
+            HasLosses = false,
+            Subject = subject,
+        };
+
+        NodeSeedReport report = NodeWorld.Run(2181, settings);
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+        Assert.Contains(nameof(EffectsMark.PartsApplied), report.Marks);
+        Assert.Contains(nameof(EffectsMark.OldVersionRead), report.Marks);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void A_corrupt_page_store_is_discarded_and_nothing_acknowledged_is_lost()
+    {
+        Subject subject = SqliteSubject.Make(effects: EffectsStart.AtCreation);
+
+        NodeSeedReport report = NodeWorld.Run(728, new NodeRunSettings { Seconds = 6, Subject = subject });
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+        Assert.Contains(nameof(NodeMark.StateRotted), report.Marks);
+        Assert.Contains(nameof(NodeMark.StateGivenUp), report.Marks);
+    }
+
+    [Fact]
     public void A_finished_run_is_garbage_collected()
     {
         WeakReference trace = RunTraced(742, 3780);

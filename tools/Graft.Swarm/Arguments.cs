@@ -25,7 +25,8 @@ internal sealed class Arguments
           --seconds SIM      simulated seconds of faults per seed, before recovery (default: 30; core, node, sqlite
                              and program layers)
           --rot              corrupt stored data in some seeds (log layer)
-          --effects          use effects replication in every seed, instead of every fourth (node layer)
+          --effects          use effects replication in every seed, instead of every fourth (node, sqlite and
+                             input layers)
           --jobs J           number of threads, each running one seed at a time (default: the number of CPUs)
           --budget SECONDS   start no new seeds after this many seconds
           --minutes M        like --budget, in minutes; without --seeds, run seeds until the time is up
@@ -61,7 +62,7 @@ internal sealed class Arguments
     /// <summary>Whether some seeds of the log layer corrupt stored data.</summary>
     internal bool AllowsRot { get; private set; }
 
-    /// <summary>Whether every seed of the node layer uses effects replication.</summary>
+    /// <summary>Whether every seed uses effects replication.</summary>
     internal bool ForcesEffects { get; private set; }
 
     internal ulong From { get; private set; } = 1;
@@ -93,8 +94,11 @@ internal sealed class Arguments
     /// <summary>The numbers of the faults to inject in a node-layer seed; null for all.</summary>
     internal IReadOnlySet<int>? Faults { get; private set; }
 
-    /// <summary>Returns whether a seed of the node layer uses effects replication.</summary>
-    internal bool UsesEffects(ulong seed) => ForcesEffects || seed % EffectsEach == 1;
+    /// <summary>Returns whether a seed uses effects replication even without <c>--effects</c>.</summary>
+    internal static bool IsEffectsSeed(ulong seed) => seed % EffectsEach == 1;
+
+    /// <summary>Returns whether a seed uses effects replication.</summary>
+    internal bool UsesEffects(ulong seed) => ForcesEffects || IsEffectsSeed(seed);
 
     /// <returns>
     /// The arguments, or null if they are invalid, in which case <c>problem</c> is the error message.
@@ -201,9 +205,9 @@ internal sealed class Arguments
 
     private string? FindContradiction(string? layer)
     {
-        if (ForcesEffects && layer != "node")
+        if (ForcesEffects && layer is not ("node" or "sqlite" or "input"))
         {
-            return "--effects requires --layer node.";
+            return "--effects requires --layer node, sqlite or input.";
         }
 
         if (IsKillTable)

@@ -9,18 +9,19 @@ namespace Graft.Swarm;
 /// <param name="makeSubject">
 /// Creates the state machine under test for a seed, or returns null to use the simulator's built-in list.
 /// </param>
-/// <param name="ownMachine">
-/// The options for runs of the built-in list alone, or null if there is a state machine under test.
-/// </param>
+/// <param name="arguments">The command line, if the layer supports effects replication.</param>
 internal sealed class NodeLayer(
     string name,
     int simulatedSeconds,
     Func<ulong, Subject?> makeSubject,
-    Arguments? ownMachine = null
+    Arguments? arguments = null
 ) : SeedLayer
 {
     // Every third seed uses interactive transactions.
     private const int TransactionsEach = 3;
+
+    // Of the seeds with effects replication, runs of this many start with it and switch to it in turn.
+    private const int StartsEach = 4;
 
     // From here on, even seeds upgrade from the previous SQL rule set. Lower seeds still replay their recorded runs.
     private const ulong PreviousRulesFrom = 10_000;
@@ -42,15 +43,16 @@ internal sealed class NodeLayer(
 
     internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
     {
+        Subject? subject = makeSubject(seed);
         NodeSeedReport report = NodeWorld.Run(
             seed,
             new NodeRunSettings
             {
                 Seconds = simulatedSeconds,
-                Faults = ownMachine?.Faults,
-                ReplicatesEffects = ownMachine?.UsesEffects(seed) ?? false,
+                Faults = arguments?.Faults,
+                ReplicatesEffects = subject is null && arguments?.UsesEffects(seed) == true,
                 Trace = trace,
-                Subject = makeSubject(seed),
+                Subject = subject,
             }
         );
         return new SeedOutcome(seed, report.Options, report.Digest, report.Failure, report.Where, () => Count(report));
@@ -58,12 +60,18 @@ internal sealed class NodeLayer(
 
     internal override string ReplayCommand(ulong seed) =>
         CoreLayer.ReplayCommand(name, PlantedBug.Property, seed, simulatedSeconds)
-        + (ownMachine is { ForcesEffects: true } ? " --effects" : "");
+        + (arguments is { ForcesEffects: true } ? " --effects" : "");
 
-    internal static Subject MakeDatabase(ulong seed) =>
-        seed % TransactionsEach == 0
-            ? SqliteSubject.Make(new OpenTransactions())
-            : SqliteSubject.Make(upgradesFromPrevious: seed >= PreviousRulesFrom && seed % 2 == 0);
+    internal static Subject MakeDatabase(ulong seed, bool usesEffects)
+    {
+        EffectsStart effects =
+            !usesEffects ? EffectsStart.Never
+            : seed / StartsEach % 2 == 0 ? EffectsStart.AtCreation
+            : EffectsStart.UnderLoad;
+        return seed % TransactionsEach == 0
+            ? SqliteSubject.Make(new OpenTransactions(), effects)
+            : SqliteSubject.Make(upgradesFromPrevious: seed >= PreviousRulesFrom && seed % 2 == 0, effects);
+    }
 
     internal override void PrintSums(long seeds, double seconds)
     {

@@ -25,9 +25,15 @@ internal sealed class SeedRun
         _arguments = arguments;
         _layer =
             arguments.IsLog ? new LogLayer(arguments.AllowsRot)
-            : arguments.IsInput ? new InputLayer()
+            : arguments.IsInput ? new InputLayer(arguments.ForcesEffects)
             : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments)
-            : arguments.IsSqlite ? new NodeLayer("sqlite", arguments.Seconds, NodeLayer.MakeDatabase)
+            : arguments.IsSqlite
+                ? new NodeLayer(
+                    "sqlite",
+                    arguments.Seconds,
+                    seed => NodeLayer.MakeDatabase(seed, arguments.UsesEffects(seed)),
+                    arguments
+                )
             : arguments.IsProgram
                 ? new NodeLayer("program", arguments.Seconds, static _ => new ProgramSubject().Subject)
             : new CoreLayer(arguments.Seconds);

@@ -32,6 +32,9 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// <summary>The log index of the last write that any caller has observed.</summary>
     internal LogIndex LastKnown => Floor == 0 ? LogIndex.Zero : new LogIndex(_applied[Floor - 1].Index);
 
+    /// <summary>Called with the remaining length when a recovery truncates the history.</summary>
+    internal Action<int>? Truncated { get; init; }
+
     internal long Acknowledged { get; private set; }
 
     internal long Reads { get; private set; }
@@ -219,6 +222,7 @@ internal sealed class CommandHistory(WorldLoop loop)
         _applied.RemoveRange(length, _applied.Count - length);
         _digests.RemoveRange(length + 1, _digests.Count - length - 1);
         _known.RemoveAll(known => known.Length > length);
+        Truncated?.Invoke(length);
     }
 
     /// <summary>Returns the list length after applying the entries up to an index.</summary>

@@ -5,6 +5,12 @@ namespace Graft.Simulation.Nodes;
 /// <summary>Exposes a directory as a separate disk, for a state machine that shares a disk with the log.</summary>
 internal sealed class DiskFolder(IDisk disk, string folder) : IDisk
 {
+    /// <summary>
+    /// Whether the process is dead, and its state machine is being disposed only to release memory. No file seems to
+    /// exist then, so nothing tries to delete a scratch file.
+    /// </summary>
+    internal bool IsAbandoned { get; set; }
+
     public void CreateDirectory(string directory)
     {
         disk.CreateDirectory(In(directory));
@@ -17,7 +23,7 @@ internal sealed class DiskFolder(IDisk disk, string folder) : IDisk
 
     public IReadOnlyList<string> ListDirectories(string directory) => disk.ListDirectories(In(directory));
 
-    public bool FileExists(string file) => disk.FileExists(In(file));
+    public bool FileExists(string file) => !IsAbandoned && disk.FileExists(In(file));
 
     public IDiskFile Open(string file, DiskAccess access) => disk.Open(In(file), access);
 

@@ -52,7 +52,7 @@ internal class ListMachine(CommandHistory history, string node, Func<Task> pause
 
     internal Task PauseAsync() => pause();
 
-    private protected void Append(string command, in AppliedAt at)
+    internal void Append(string command, in AppliedAt at)
     {
         history.Apply(node, _applied.Count, command, at);
         _applied.Add(command);

@@ -25,6 +25,18 @@ internal sealed class Subject(
     private readonly HashSet<int> _earlyCommits = [];
     private readonly List<(int Length, string Node, UInt128 Digest)> _maybeAhead = [];
 
+    // Under effects replication: by the number of commands, and by a command's position.
+    private readonly Dictionary<int, (string Node, UInt128 Value)> _checksums = [];
+    private readonly Dictionary<int, (string Node, UInt128 Value)> _pages = [];
+    private readonly Dictionary<int, UInt128> _contents = [];
+    private readonly Dictionary<int, ExecutedCommand> _executed = [];
+
+    /// <summary>Set if the state machine may switch to effects replication.</summary>
+    internal SubjectPages? Pages { get; init; }
+
+    /// <summary>The executions of all leaders, whether or not they were applied.</summary>
+    internal Dictionary<ExecutionId, ExecutedCommand> Executions { get; } = [];
+
     /// <summary>Commands that are executed before any fault is injected.</summary>
     internal IReadOnlyList<ReadOnlyMemory<byte>> Opening { get; init; } = [];
 
@@ -105,10 +117,21 @@ internal sealed class Subject(
         ListMachine list,
         IDisk disk,
         TimeProvider time,
-        bool isWitness
+        bool isWitness,
+        Action<ExecutionEvent, string> report
     )
     {
-        IStateMachine instance = machine(new SimulatedMachineContext(new DiskFolder(disk, "state"), time));
+        var folder = new DiskFolder(disk, "state");
+        IStateMachine instance = machine(new SimulatedMachineContext(folder, time));
+        if (Pages is not null)
+        {
+            return new TestedExecutingMachine(this, history, node, list, (IExecutingStateMachine)instance, report)
+            {
+                IsWitness = isWitness,
+                Folder = folder,
+            };
+        }
+
         return instance is IDiskStateMachine diskMachine
             ? new TestedDiskMachine(this, history, node, list, diskMachine) { IsWitness = isWitness }
             : new TestedMachine(this, history, node, list, instance);
@@ -167,6 +190,38 @@ internal sealed class Subject(
         }
     }
 
+    /// <summary>Records that a replica applied the effects of an execution.</summary>
+    internal void RecordExecuted(CommandHistory history, string node, ExecutedCommand executed, in AppliedAt at)
+    {
+        _executed.TryAdd(executed.Position, executed);
+        RecordApplied(history, node, executed.Position, executed.Command, at, executed.Result);
+    }
+
+    /// <summary>Records and compares the checksum of a replica's pages after <c>length</c> commands.</summary>
+    internal void RecordChecksum(CommandHistory history, string node, int length, UInt128 checksum) =>
+        RecordEqual(history, _checksums, length, (node, checksum));
+
+    /// <summary>Records and compares a hash of the bytes of a replica's pages after <c>length</c> commands.</summary>
+    internal void RecordPages(CommandHistory history, string node, int length, UInt128 hash, UInt128 contents)
+    {
+        RecordEqual(history, _pages, length, (node, hash));
+        _contents[length] = contents;
+    }
+
+    /// <summary>Forgets everything that follows the first <c>length</c> commands, which a recovery has lost.</summary>
+    internal void Forget(int length)
+    {
+        _applied.RemoveRange(length, _applied.Count - length);
+        _queries.RemoveAll(query => query.Length > length);
+        _maybeAhead.RemoveAll(state => state.Length >= length);
+        _earlyCommits.RemoveWhere(position => position >= length);
+        RemoveFrom(_executed, length);
+        RemoveFrom(_states, length + 1);
+        RemoveFrom(_checksums, length + 1);
+        RemoveFrom(_contents, length + 1);
+        RemoveFrom(_pages, length + 1);
+    }
+
     /// <summary>Checks a caller's response against the one recorded at the command's position.</summary>
     internal void CheckResponse(CommandHistory history, int position, ReadOnlyMemory<byte> answer) =>
         Compare(history, "a caller received", _applied[position].Answer, answer, _applied[position].Command);
@@ -223,6 +278,15 @@ internal sealed class Subject(
             history.PositionOf
         );
         history.Require(verdict is null, verdict ?? "");
+        await ReplayAsync(history, time);
+    }
+
+    /// <summary>
+    /// The part of <see cref="ValidateAsync"/> that also holds after a recovery. The fresh machine has no executor, so
+    /// it also checks that both replication modes give the same results.
+    /// </summary>
+    internal async Task ReplayAsync(CommandHistory history, TimeProvider time)
+    {
         IStateMachine model = machine(new SimulatedMachineContext(new MemoryDisk(), time));
         await using var end = new MachineEnd(model);
         var diskMachine = model as IDiskStateMachine;
@@ -237,9 +301,9 @@ internal sealed class Subject(
         var modelDigests = new Dictionary<int, UInt128>();
         for (int length = 0; length <= _applied.Count; length++)
         {
-            if (length > 0)
+            if (length > 0 && ReferenceAt(length - 1) is { } done)
             {
-                (ReadOnlyMemory<byte> done, AppliedAt at, ReadOnlyMemory<byte> answer) = _applied[length - 1];
+                (ReadOnlyMemory<byte> _, AppliedAt at, ReadOnlyMemory<byte> answer) = _applied[length - 1];
                 var batch = new CommandBatch();
                 batch.Add(done, at);
                 await model.ApplyAsync(batch);
@@ -259,6 +323,14 @@ internal sealed class Subject(
                 Compare(history, $"after command {length}, a query returned", expected, answer, request);
             }
 
+            if (_contents.TryGetValue(length, out UInt128 contents))
+            {
+                history.Require(
+                    contents == await Pages!.ContentsOf(model),
+                    $"both replication modes produce the same rows: they differ after {length} commands"
+                );
+            }
+
             if (needed.Contains(length) && model is IDigest digests)
             {
                 using IStateDigest? digest = await digests.BeginDigestAsync();
@@ -276,6 +348,40 @@ internal sealed class Subject(
                     + $"{node} has digest {digest:x} after {length} commands"
             );
         }
+    }
+
+    private static void RemoveFrom<T>(IDictionary<int, T> records, int first)
+    {
+        foreach (int key in records.Keys.Where(key => key >= first).ToArray())
+        {
+            records.Remove(key);
+        }
+    }
+
+    private static void RecordEqual(
+        CommandHistory history,
+        Dictionary<int, (string Node, UInt128 Value)> known,
+        int length,
+        (string Node, UInt128 Value) found
+    )
+    {
+        if (!known.TryAdd(length, found) && known[length].Value != found.Value)
+        {
+            history.Require(
+                false,
+                $"all nodes have byte-identical pages: after {length} commands, {found} differs from {known[length]}"
+            );
+        }
+    }
+
+    private ReadOnlyMemory<byte>? ReferenceAt(int position)
+    {
+        if (!_executed.TryGetValue(position, out ExecutedCommand? executed))
+        {
+            return _applied[position].Command;
+        }
+
+        return executed.IsRefused ? null : Pages!.Reference(executed.Command);
     }
 
     private void Compare(

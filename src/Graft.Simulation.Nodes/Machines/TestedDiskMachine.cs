@@ -9,7 +9,7 @@ namespace Graft.Simulation.Nodes;
 /// The simulation's own list of commands is not stored. On startup, the list's length is derived from the last log
 /// entry that the stored state includes.
 /// </remarks>
-internal sealed class TestedDiskMachine(
+internal class TestedDiskMachine(
     Subject subject,
     CommandHistory history,
     string node,
@@ -36,7 +36,10 @@ internal sealed class TestedDiskMachine(
 
     bool IDiskStateMachine.IsUnreadOnFollowers => machine.IsUnreadOnFollowers;
 
-    public async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
+    /// <summary>The number of commands in the committed state.</summary>
+    private protected int Committed => _committed;
+
+    public virtual async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         IReadOnlyList<StateRow> rows = await machine.OpenAsync(context);
         RecordIntact(rows.Count == 0);
@@ -54,7 +57,7 @@ internal sealed class TestedDiskMachine(
         return rows;
     }
 
-    public async ValueTask CommitAsync(StateCommit commit)
+    public virtual async ValueTask CommitAsync(StateCommit commit)
     {
         await machine.CommitAsync(commit);
         RecordIntact(commit.ReplacesRows);
@@ -118,13 +121,29 @@ internal sealed class TestedDiskMachine(
     /// Releases the resources that the state machine holds outside the simulation. The simulated process and disk are
     /// already dead, so disposal can't affect the run.
     /// </summary>
-    internal void Drop()
+    internal virtual void Drop()
     {
         _outstanding.ForEach(static lent => lent.Dispose());
+        Task disposal = DisposeAsync().AsTask();
         History.Require(
-            DisposeAsync().AsTask().IsCompletedSuccessfully,
-            "disposing a state machine must not wait for anything outside its process"
+            disposal.IsCompletedSuccessfully,
+            $"disposing a state machine must not fail or wait for anything outside its process {disposal.Exception}"
         );
+    }
+
+    /// <summary>Compares the committed state with that of the other replicas.</summary>
+    private protected virtual async ValueTask RecordDigestAsync()
+    {
+        using IStateDigest? digest =
+            !IsWitness && machine is IDigest machines ? await machines.BeginDigestAsync() : null;
+        if (digest is not null && _committed == _recovered)
+        {
+            Subject.RecordRecovered(History, Node, _committed, await digest.ComputeAsync(CancellationToken.None));
+        }
+        else if (digest is not null)
+        {
+            Subject.RecordDigest(History, Node, _committed, await digest.ComputeAsync(CancellationToken.None));
+        }
     }
 
     private T Lend<T>(T lent)
@@ -138,16 +157,7 @@ internal sealed class TestedDiskMachine(
     {
         try
         {
-            using IStateDigest? digest =
-                !IsWitness && machine is IDigest machines ? await machines.BeginDigestAsync() : null;
-            if (digest is not null && _committed == _recovered)
-            {
-                Subject.RecordRecovered(History, Node, _committed, await digest.ComputeAsync(CancellationToken.None));
-            }
-            else if (digest is not null)
-            {
-                Subject.RecordDigest(History, Node, _committed, await digest.ComputeAsync(CancellationToken.None));
-            }
+            await RecordDigestAsync();
         }
         // A state machine with corrupt state may throw any exception. Detecting the corruption is not a violation.
 #pragma warning disable CA1031

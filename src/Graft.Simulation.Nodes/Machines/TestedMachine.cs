@@ -43,10 +43,14 @@ internal class TestedMachine(
         CancellationToken cancellation
     ) => Subject.Join(await list.QueryAsync(default, cancellation), await machine.QueryAsync(query, cancellation));
 
-    public virtual async ValueTask<IStateImage> CaptureAsync() =>
-        new Image(await list.CaptureAsync(), await machine.CaptureAsync());
+    public virtual async ValueTask<IStateImage> CaptureAsync()
+    {
+        IStateImage lines = await list.CaptureAsync();
+        IStateImage state = await machine.CaptureAsync();
+        return state is IFlushingImage flushing ? new FlushingImage(lines, flushing) : new Image(lines, state);
+    }
 
-    public async ValueTask RestoreAsync(Stream image)
+    public virtual async ValueTask RestoreAsync(Stream image)
     {
         byte[] length = new byte[sizeof(int)];
         await image.ReadExactlyAsync(length);
@@ -56,9 +60,14 @@ internal class TestedMachine(
         await machine.RestoreAsync(image);
     }
 
-    public ValueTask DisposeAsync() => new MachineEnd(machine).DisposeAsync();
+    public virtual ValueTask DisposeAsync() => new MachineEnd(machine).DisposeAsync();
 
-    private sealed class Image(IStateImage list, IStateImage machine) : IStateImage
+    private sealed class FlushingImage(IStateImage list, IFlushingImage machine) : Image(list, machine), IFlushingImage
+    {
+        public void OnSnapshotDurable() => machine.OnSnapshotDurable();
+    }
+
+    private class Image(IStateImage list, IStateImage machine) : IStateImage
     {
         public async ValueTask WriteAsync(Stream image, CancellationToken cancellation)
         {

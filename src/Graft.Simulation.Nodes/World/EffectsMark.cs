@@ -17,4 +17,7 @@ internal enum EffectsMark
 
     /// <summary>A cluster resumed after skipping effects that no node could apply.</summary>
     EffectsSkipped,
+
+    /// <summary>A node read a pinned version of its pages after later commits.</summary>
+    OldVersionRead,
 }

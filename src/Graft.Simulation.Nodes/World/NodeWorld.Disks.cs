@@ -92,7 +92,10 @@ public sealed partial class NodeWorld
 
     private void Rot(SimulatedNode node, Subject subject)
     {
-        foreach (string file in node.Disk.VisibleFiles)
+        // A page store has several files, and each of them must get its turn.
+        string[] files = [.. node.Disk.VisibleFiles];
+        int first = subject.Pages is null ? 0 : _faults.Next(0, Math.Max(0, files.Length - 1));
+        foreach (string file in files[first..].Concat(files[..first]))
         {
             if (subject.DrawRot!(file, node.Disk.ReadVisible(file), _faults) is { } at)
             {

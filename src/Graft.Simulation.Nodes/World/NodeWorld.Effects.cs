@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Simulation.Disks;
 
 namespace Graft.Simulation.Nodes;
 
@@ -7,6 +8,9 @@ namespace Graft.Simulation.Nodes;
 /// </summary>
 public sealed partial class NodeWorld
 {
+    // How often the leader of a state machine under test fails while it sends the parts of large effects.
+    private const int DisturbedTransfersPerMille = 40;
+
     // How long an operator tries to skip an entry through a halted node, before restarting that node.
     private const int SkipAttempts = 10;
     private static readonly TimeSpan SkipPause = TimeSpan.FromMilliseconds(400);
@@ -18,6 +22,32 @@ public sealed partial class NodeWorld
         return node.Stored is not { } stored ? new ListMachine(_history, node.Name, pause, write)
             : _options.Effects is not { } effects ? new StoredListMachine(_history, node.Name, stored, pause, write)
             : new ExecutingListMachine(_history, node.Name, stored, pause, write, effects, () => _isCalm, Mark);
+    }
+
+    private void OnExecutionEvent(SimulatedNode node, ExecutionEvent happened, string details)
+    {
+        switch (happened)
+        {
+            case ExecutionEvent.PartsProduced:
+                if (!_isCalm && _acts.Chance(DisturbedTransfersPerMille))
+                {
+                    SeededRandom faults = _acts.Fork();
+                    _loop.Root.Start(() => DisturbWriteAsync(faults));
+                }
+
+                break;
+            case ExecutionEvent.Alarm:
+                Trace(node.Name, $"state machine alarm: {details}");
+                _history.Require(
+                    node.Disk.HasDied || node.IsCorrupted || node.HasFilled || node.Disk.Count(DiskFault.Fail) > 0,
+                    $"a state machine on a healthy disk raises no alarm: {node.Name}: {details}"
+                );
+                break;
+            default:
+                // The other events have the names of marks.
+                Mark(happened.ToString());
+                break;
+        }
     }
 
     /// <summary>Handles an alert that poisoned effects have caused, as an operator would.</summary>
@@ -172,7 +202,11 @@ public sealed partial class NodeWorld
         for (TimeSpan limit = _loop.Elapsed + RecoveryTime; _loop.Elapsed < limit; )
         {
             await DelayAsync(TimeSpan.FromMilliseconds(1));
-            if (survivor.Machine is ExecutingListMachine { IsStaging: true })
+            if (
+                survivor
+                is { Machine: ExecutingListMachine { IsStaging: true } }
+                    or { Tested: TestedExecutingMachine { IsStaging: true } }
+            )
             {
                 break;
             }

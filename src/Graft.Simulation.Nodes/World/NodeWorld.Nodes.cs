@@ -136,7 +136,8 @@ public sealed partial class NodeWorld
                     machine,
                     node.Disk,
                     process.Time,
-                    node.Kind == MemberKind.Witness
+                    node.Kind == MemberKind.Witness,
+                    (happened, details) => OnExecutionEvent(node, happened, details)
                 );
                 node.Tested = used as TestedDiskMachine;
             }

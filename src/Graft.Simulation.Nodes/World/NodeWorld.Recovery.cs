@@ -12,7 +12,7 @@ public sealed partial class NodeWorld
 
     private async Task PlayRecoveryAsync()
     {
-        if (!_settings.HasLosses || _settings.Subject is not null || !_losses.Chance(250))
+        if (!_settings.HasLosses || _settings.Subject is { Pages: null } || !_losses.Chance(250))
         {
             return;
         }
@@ -32,7 +32,7 @@ public sealed partial class NodeWorld
         [
             AddClient([.. all.Select(static node => node.Address)]),
         ];
-        if (_options.Effects is null)
+        if (_options.Effects is null && _settings.Subject is null)
         {
             await CallForAsync(RecoveryTime, clients);
         }
@@ -71,10 +71,9 @@ public sealed partial class NodeWorld
 
         StartAgain(survivor, survivor.StartCount);
         await UntilAsync(() => Leads(survivor), $"{survivor.Name} must become leader after the recovery");
+        ReadOnlyMemory<byte> query = _settings.Subject?.DrawQuery(_losses) ?? default;
         await InvokeOnAsync(survivor, async running =>
-            await running
-                .Group()
-                .QueryAsync(default, ReadConsistency.Linearizable, RecoveryTime, CancellationToken.None)
+            await running.Group().QueryAsync(query, ReadConsistency.Linearizable, RecoveryTime, CancellationToken.None)
         );
         _history.EndRecovery(survivor.Machine!.Length);
 
@@ -87,6 +86,11 @@ public sealed partial class NodeWorld
         long before = _history.Acknowledged;
         await CallForAsync(RecoveryTime, clients);
         _history.Require(_history.Acknowledged > before, "a recovered cluster must accept writes");
+        if (_settings.Subject is { } subject)
+        {
+            await InvokeOnAsync(survivor, async _ => await survivor.Tested!.ExamineAsync());
+            await subject.ReplayAsync(_history, _loop.Root.Time);
+        }
     }
 
     private async Task CallForAsync(TimeSpan time, List<(GraftClient Client, SimulatedProcess Process)> clients)

@@ -39,7 +39,7 @@ public sealed partial class NodeWorld
         _seeds = random.Fork();
         _losses = random.Fork();
         _stateFaults = random.Fork();
-        _history = new CommandHistory(_loop);
+        _history = new CommandHistory(_loop) { Truncated = length => settings.Subject?.Forget(length) };
     }
 
     /// <summary>Runs one seed to completion, or until the first violation.</summary>
@@ -61,7 +61,9 @@ public sealed partial class NodeWorld
         return new NodeSeedReport
         {
             Seed = seed,
-            Options = world._options.ToString(),
+            Options = settings.Subject?.Pages is { } pages
+                ? $"{pages.Description}, {world._options}"
+                : world._options.ToString(),
             Turns = world._loop.Turns,
             Simulated = world._loop.Elapsed,
             Digest = world._loop.Digest,

@@ -22,6 +22,12 @@ internal sealed class LogicalDigest(
     private long _bytes;
     private long _paced;
 
+    /// <summary>
+    /// Whether the rowids of SQLite's own tables are left out. <c>VACUUM</c> renumbers them only under statement
+    /// replication, so a comparison of the two modes must ignore them.
+    /// </summary>
+    internal bool IgnoresSystemRowIds { get; init; }
+
     public void Dispose()
     {
         Reader? open = _reader;
@@ -92,10 +98,11 @@ internal sealed class LogicalDigest(
     // Returns a full scan in the order of the table's b-tree: by rowid, or by primary key if the table has no rowid. A
     // table may have as many columns as a result set can hold. The rowid then does not fit, so the table is scanned
     // twice.
-    private static IEnumerable<string> SelectsOf(SqliteConnection connection, string table)
+    private IEnumerable<string> SelectsOf(SqliteConnection connection, string table)
     {
         IEnumerable<string> columns = TableShape.StoredColumns(connection, table).Select(TableShape.Quoted);
-        string? rowId = TableShape.RowIdOf(connection, table);
+        bool isIgnored = IgnoresSystemRowIds && table.StartsWith("sqlite_", StringComparison.Ordinal);
+        string? rowId = isIgnored ? null : TableShape.RowIdOf(connection, table);
         return (rowId is null ? columns : columns.Prepend(rowId))
             .Chunk(FixedSettings.ColumnsMax)
             .Select(group => $"SELECT {string.Join(", ", group)} FROM main.{TableShape.Quoted(table)} NOT INDEXED");

@@ -14,7 +14,7 @@ internal sealed class InputMachine : IDisposable
     private readonly StoppedClock _clock;
     private SqliteStateMachine _machine;
 
-    internal InputMachine(StoppedClock clock)
+    internal InputMachine(StoppedClock clock, long? journalBytesMax = null)
     {
         _clock = clock;
         _options = new SqliteOptions
@@ -25,10 +25,13 @@ internal sealed class InputMachine : IDisposable
             Inline = true,
             DigestBytesPerSecond = long.MaxValue,
         };
+        _options = _options with { WalBytesMax = journalBytesMax ?? _options.WalBytesMax };
         _machine = Open();
-        Apply([(_machine.Proposal, 0)]);
-        Commit(0);
     }
+
+    internal ReadOnlyMemory<byte> Proposal => _machine.Proposal;
+
+    private IExecutingStateMachine Executing => _machine;
 
     public void Dispose() => Finished.Call(_machine.DisposeAsync());
 
@@ -45,6 +48,37 @@ internal sealed class InputMachine : IDisposable
 
         Finished.Call(_machine.ApplyAsync(batch));
         return [.. Enumerable.Range(0, batch.Count).Select(batch.AnswerAt)];
+    }
+
+    internal ICommandExecutor OpenExecutor(int partBytesMax) =>
+        Finished.Call(Executing.OpenExecutorAsync(_machine.LastExecution, partBytesMax));
+
+    /// <summary>Applies the executions that the committed state lacks, and commits only where a node must.</summary>
+    internal void ApplyEffects(IReadOnlyList<InputEffects> batch)
+    {
+        ExecutionId committed = _machine.LastExecution;
+        ulong? uncommitted = null;
+        bool mustCommit = false;
+        foreach ((AppliedEffects final, IReadOnlyList<byte[]> parts) in batch)
+        {
+            if (!final.Id.IsAfter(committed))
+            {
+                continue;
+            }
+
+            if (uncommitted is { } number && (mustCommit || parts.Count > 0))
+            {
+                Commit(number);
+            }
+
+            for (int i = 0; i < parts.Count; i++)
+            {
+                Finished.Call(Executing.StagePartAsync(i, parts[i]));
+            }
+
+            mustCommit = Finished.Call(Executing.ApplyEffectsAsync(final));
+            uncommitted = final.At.Index.Value;
+        }
     }
 
     internal void Commit(ulong number, bool replacesRows = false) =>
@@ -68,6 +102,10 @@ internal sealed class InputMachine : IDisposable
         Finished.Call(image.WriteAsync(bytes, CancellationToken.None));
         return bytes.ToArray();
     }
+
+    /// <summary>Returns the committed state as a SQLite file.</summary>
+    internal byte[] File() =>
+        _machine.Replication == ReplicationMode.Effects ? Image()[EffectsImageHeader.Bytes..] : Image();
 
     internal void Install(byte[] image, ulong number)
     {
@@ -113,8 +151,16 @@ internal sealed class InputMachine : IDisposable
         return SqlWire.DecodeAnswer(Finished.Call(_machine.QueryAsync(query, CancellationToken.None)));
     }
 
+    internal IReadOnlyList<SqlResult> Ask(string sql) => Ask(new SqlRequest([new SqlStatement(sql)])).Results;
+
+    /// <summary>Returns the digest of the schema and the rows.</summary>
     internal UInt128 Digest()
     {
+        if (_machine.Replication == ReplicationMode.Effects)
+        {
+            return PlainDatabase.DigestOf(File());
+        }
+
         using IStateDigest digest = Finished.Call(_machine.BeginDigestAsync())!;
         return Finished.Call(digest.ComputeAsync(CancellationToken.None));
     }

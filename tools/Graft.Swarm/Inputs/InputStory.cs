@@ -4,44 +4,41 @@ using Graft.Sqlite;
 
 namespace Graft.Swarm;
 
-/// <summary>
-/// Runs a script on three nodes and on plain SQLite. The first node applies inputs one at a time. The other two apply
-/// them in batches, and the third also crashes or installs snapshots of the first.
-/// </summary>
+/// <summary>Runs a script on three nodes and on plain SQLite.</summary>
 internal sealed partial class InputStory : IDisposable
 {
     private const int BatchMax = 16;
 
     private readonly StoppedClock _clock = new();
-    private readonly List<(ReadOnlyMemory<byte> Command, ulong Number)> _batch = [];
-    private readonly List<ReadOnlyMemory<byte>> _answers = [];
-    private readonly InputMachine _first;
-    private readonly InputMachine _second;
-    private readonly InputMachine _third;
+    private readonly IInputCluster _cluster;
     private PlainDatabase _plain;
     private string _lastAnswer = "";
 
-    private InputStory()
+    private InputStory(bool usesEffects)
     {
-        (_first, _second, _third) = (new InputMachine(_clock), new InputMachine(_clock), new InputMachine(_clock));
+        _cluster = usesEffects ? new EffectsCluster(_clock) : new StatementCluster(_clock);
         _plain = new PlainDatabase(_clock);
     }
 
     /// <summary>A digest of all results.</summary>
     internal ulong Digest { get; private set; }
 
+    private InputMachine First => _cluster.First;
+
     /// <summary>Runs a script.</summary>
     /// <param name="steps">The inputs.</param>
+    /// <param name="usesEffects">Whether the nodes replicate effects instead of statements.</param>
     /// <param name="refusals">Receives each rejection; null to ignore them.</param>
     /// <param name="digest">A digest of all results.</param>
     /// <returns>The index of the failing input and the failure message; null if the script passed.</returns>
     internal static (int At, string Message)? Run(
         IReadOnlyList<InputStep> steps,
+        bool usesEffects,
         Action<string>? refusals,
         out ulong digest
     )
     {
-        using var story = new InputStory();
+        using var story = new InputStory(usesEffects);
         int at = 0;
 #pragma warning disable CA1031 // Any exception is a finding.
         try
@@ -79,9 +76,7 @@ internal sealed partial class InputStory : IDisposable
 
     public void Dispose()
     {
-        _first.Dispose();
-        _second.Dispose();
-        _third.Dispose();
+        _cluster.Dispose();
         _plain.Dispose();
     }
 
@@ -104,7 +99,7 @@ internal sealed partial class InputStory : IDisposable
                 break;
         }
 
-        if (step.EndsBatch || _batch.Count == BatchMax)
+        if (step.EndsBatch || _cluster.Pending == BatchMax)
         {
             EndBatch(step);
         }
@@ -112,7 +107,7 @@ internal sealed partial class InputStory : IDisposable
 
     private void Read(SqlRequest request, Action<string>? refusals)
     {
-        SqlAnswer answer = _first.Ask(request);
+        SqlAnswer answer = First.Ask(request);
         NoteRefusals(answer, refusals);
 
         // A reader has its own connection and uses SQLite's random generator, so skip connection-dependent queries.
@@ -138,17 +133,13 @@ internal sealed partial class InputStory : IDisposable
 
     private void Apply(InputStep step, ReadOnlyMemory<byte> command, Action<SqlAnswer> judge)
     {
-        bool isAlone = _first.StandsAlone(command);
-        if (isAlone && _batch.Count > 0)
+        bool isAlone = First.StandsAlone(command);
+        if (isAlone && _cluster.Pending > 0)
         {
             EndBatch(step with { Restarts = false, Installs = false });
         }
 
-        ReadOnlyMemory<byte> bytes = _first.Apply([(command, step.Number)])[0];
-        _first.Commit(step.Number);
-        _batch.Add((command, step.Number));
-        _answers.Add(bytes);
-        judge(SqlWire.DecodeAnswer(bytes));
+        judge(SqlWire.DecodeAnswer(_cluster.Write(command, step.Number)));
         if (isAlone)
         {
             EndBatch(step);
@@ -215,7 +206,7 @@ internal sealed partial class InputStory : IDisposable
         var answers = new List<SqlAnswer>();
         byte[]? command;
         bool hasRefused = false;
-        using (var open = new OpenInput(_first.Image(), _clock, seed))
+        using (var open = new OpenInput(First.File(), _clock, seed))
         {
             for (int i = 0; i < step.Calls.Count && open.IsOpen; i++)
             {
@@ -262,7 +253,7 @@ internal sealed partial class InputStory : IDisposable
     private void Load(InputStep step, Action<string>? refusals)
     {
         EndBatch(step with { Restarts = false, Installs = false });
-        byte[] file = _first.Convert(step.File, out string? refusal);
+        byte[] file = First.Convert(step.File, out string? refusal);
         if (refusal is not null)
         {
             refusals?.Invoke($"database load: {refusal.Split(':')[0]}");
@@ -366,78 +357,25 @@ internal sealed partial class InputStory : IDisposable
 
     private void EndBatch(InputStep step)
     {
-        if (_batch.Count == 0)
+        if (_cluster.Pending == 0)
         {
             return;
         }
 
-        ulong last = _batch[^1].Number;
-        Compare("the second node", _second.Apply(_batch));
-        _second.Commit(last);
-        if (step.Installs)
-        {
-            _third.Install(_first.Image(), last);
-        }
-        else
-        {
-            if (step.Restarts)
-            {
-                _third.Apply(_batch);
-                _third.Restart();
-            }
-
-            Compare("the third node", _third.Apply(_batch));
-            _third.Commit(last);
-        }
-
-        _batch.Clear();
-        _answers.Clear();
-        UInt128 digest = _first.Digest();
-        ExpectEqual(digest, _second.Digest(), "the second node", request => _second.Ask(request).Results);
-        ExpectEqual(digest, _third.Digest(), "the third node", request => _third.Ask(request).Results);
-        ExpectEqual(digest, _plain.Digest(), "plain SQLite", request => _plain.Ask(request, []), hasOwnPieces: true);
-    }
-
-    private void ExpectEqual(
-        UInt128 expected,
-        UInt128 actual,
-        string who,
-        Func<SqlRequest, IReadOnlyList<SqlResult>> ask,
-        bool hasOwnPieces = false
-    )
-    {
+        _cluster.CatchUp(step);
         if (
-            expected != actual
-            && Contents.Difference(sql => _first.Ask(RequestOf(sql)).Results, sql => ask(RequestOf(sql)), hasOwnPieces)
+            First.Digest() != _plain.Digest(ignoresSystemRowIds: _cluster is EffectsCluster)
+            && Contents.Difference(First.Ask, sql => _plain.Ask(RequestOf(sql), []), hasOwnPieces: true)
                 is { } difference
         )
         {
             throw new InputFault(
-                $"{who} has different rows than the first node\n{difference}\n--- the last result\n{_lastAnswer}"
+                $"plain SQLite has different rows than the first node\n{difference}\n--- the last result\n{_lastAnswer}"
             );
         }
     }
 
     private static SqlRequest RequestOf(string sql) => new([new SqlStatement(sql)]);
-
-    private void Compare(string who, ReadOnlyMemory<byte>[] answers)
-    {
-        for (int i = 0; i < answers.Length; i++)
-        {
-            Expect(
-                answers[i].Span.SequenceEqual(_answers[i].Span),
-                $"{who} returned a different result for input {_batch[i].Number}\n--- the first node\n"
-                    + $"{Show(_answers[i])}\n--- "
-                    + $"{who}\n{Show(answers[i])}"
-            );
-        }
-    }
-
-    private static string Show(ReadOnlyMemory<byte> bytes)
-    {
-        SqlAnswer answer = SqlWire.DecodeAnswer(bytes);
-        return $"{answer.Steps} steps {answer.Refusal}\n{AnswerText.Of(answer.Results)}";
-    }
 
     private static void ForgiveMessages(IReadOnlyList<SqlResult> results, List<SqlResult> plain)
     {

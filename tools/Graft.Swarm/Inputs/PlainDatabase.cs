@@ -29,19 +29,7 @@ internal sealed class PlainDatabase : IDisposable
     internal PlainDatabase(StoppedClock clock, byte[]? file = null)
     {
         _clock = clock;
-        var disk = new MemoryDisk();
-        if (file is not null)
-        {
-            using IDiskFile copy = disk.Open(File[1..], DiskAccess.Create);
-            copy.Write(file, 0);
-        }
-
-        SqliteLibrary library = SqliteLibrary.Load(null);
-        _factory = new ConnectionFactory(
-            new Engine(library, foreignKeys: true, SqlRules.Newest),
-            "/",
-            new DiskVfs(library, disk, clock)
-        );
+        _factory = CreateFactory(clock, file);
         (_connection, _chance) = Open();
         _connection.Execute(WriterSession.OwnTables);
         if (file is not null)
@@ -188,18 +176,50 @@ internal sealed class PlainDatabase : IDisposable
     }
 
     /// <summary>Computes the digest that nodes use to compare their states.</summary>
-    internal UInt128 Digest()
+    internal UInt128 Digest(bool ignoresSystemRowIds = false) => Digest(_factory, _clock, ignoresSystemRowIds);
+
+    /// <summary>
+    /// Returns the digest of a database file's schema and rows, without the rowids of SQLite's own tables.
+    /// </summary>
+    internal static UInt128 DigestOf(byte[] file)
+    {
+        var clock = new StoppedClock();
+        using ConnectionFactory factory = CreateFactory(clock, file);
+        return Digest(factory, clock, ignoresSystemRowIds: true);
+    }
+
+    private static UInt128 Digest(ConnectionFactory factory, StoppedClock clock, bool ignoresSystemRowIds)
     {
         var reader = new Reader(
-            _factory.OpenReader(File),
-            _factory.OpenFunctions(entryClock: false),
-            _factory.Rules,
-            _clock,
+            factory.OpenReader(File),
+            factory.OpenFunctions(entryClock: false),
+            factory.Rules,
+            clock,
             inline: true
         );
         reader.Begin();
-        using var digest = new LogicalDigest(reader, _clock, long.MaxValue);
+        using var digest = new LogicalDigest(reader, clock, long.MaxValue)
+        {
+            IgnoresSystemRowIds = ignoresSystemRowIds,
+        };
         return Finished.Call(digest.ComputeAsync(CancellationToken.None));
+    }
+
+    private static ConnectionFactory CreateFactory(StoppedClock clock, byte[]? file)
+    {
+        var disk = new MemoryDisk();
+        if (file is not null)
+        {
+            using IDiskFile copy = disk.Open(File[1..], DiskAccess.Create);
+            copy.Write(file, 0);
+        }
+
+        SqliteLibrary library = SqliteLibrary.Load(null);
+        return new ConnectionFactory(
+            new Engine(library, foreignKeys: true, SqlRules.Newest),
+            "/",
+            new DiskVfs(library, disk, clock)
+        );
     }
 
     private void Begin(SqlRequest request, ulong seed)

@@ -27,12 +27,13 @@ internal static class SqliteSubject
     ];
 
     /// <summary>Creates the subject for one simulation, with requests of all kinds.</summary>
-    internal static Subject Make(bool upgradesFromPrevious = false) =>
-        Make(new SqliteRequests(upgradesFromPrevious).Draw, DrawQuery, SqliteRequests.Schema);
+    internal static Subject Make(bool upgradesFromPrevious = false, EffectsStart effects = EffectsStart.Never) =>
+        Make(effects, new SqliteRequests(upgradesFromPrevious).Draw, DrawQuery, SqliteRequests.Schema);
 
     /// <summary>Creates the subject for one simulation whose clients use interactive transactions.</summary>
-    internal static Subject Make(OpenTransactions transactions) =>
+    internal static Subject Make(OpenTransactions transactions, EffectsStart effects = EffectsStart.Never) =>
         Make(
+            effects,
             transactions.Draw,
             OpenTransactions.DrawQuery,
             OpenTransactions.Schema,
@@ -41,6 +42,7 @@ internal static class SqliteSubject
         );
 
     private static Subject Make(
+        EffectsStart effects,
         Func<SeededRandom, ReadOnlyMemory<byte>> draw,
         Func<SeededRandom, ReadOnlyMemory<byte>> drawQuery,
         ReadOnlyMemory<byte> schema,
@@ -51,9 +53,10 @@ internal static class SqliteSubject
             string?
         >? judge = null
     ) =>
-        new(Open, draw, drawQuery)
+        new(Open, effects == EffectsStart.Never ? draw : new EffectsRequests(effects, draw).Draw, drawQuery)
         {
-            Opening = [Proposal(), schema],
+            Opening = [effects == EffectsStart.AtCreation ? Switch(onlyIfNew: true) : Proposal(), schema],
+            Pages = effects == EffectsStart.Never ? null : DescribePages(effects),
             Converse = converse,
             Validate = judge,
             CompareEvery = 8,
@@ -82,8 +85,42 @@ internal static class SqliteSubject
             }
         );
 
-    private static ReadOnlyMemory<byte> Proposal() =>
-        new SqliteStateMachine(new SqliteOptions { Directory = "/", Inline = true }).Proposal;
+    /// <inheritdoc cref="SqliteStateMachine.SwitchCommand"/>
+    internal static ReadOnlyMemory<byte> Switch(bool onlyIfNew) => Unopened().SwitchCommand(onlyIfNew);
+
+    private static ReadOnlyMemory<byte> Proposal() => Unopened().Proposal;
+
+    private static SqliteStateMachine Unopened() => new(new SqliteOptions { Directory = "/", Inline = true });
+
+    private static SubjectPages DescribePages(EffectsStart start)
+    {
+        Dictionary<UInt128, UInt128> digests = [];
+        return new SubjectPages(
+            machine => ((SqliteStateMachine)machine).PinPages() is { } pin ? new PinnedDatabase(pin, digests) : null,
+            Reference,
+            ContentsOfAsync,
+            start == EffectsStart.AtCreation ? "effects from the first entry" : "switch to effects under load"
+        );
+
+        // The first entry of a new cluster also agrees on the engine. Any other switch changes nothing that SQL sees.
+        ReadOnlyMemory<byte>? Reference(ReadOnlyMemory<byte> command)
+        {
+            if (!SqlExecutors.IsSwitch(command))
+            {
+                return command;
+            }
+
+            return start == EffectsStart.AtCreation ? Proposal() : (ReadOnlyMemory<byte>?)null;
+        }
+    }
+
+    private static async ValueTask<UInt128> ContentsOfAsync(IStateMachine machine)
+    {
+        using IStateImage image = await machine.CaptureAsync();
+        using var file = new MemoryStream();
+        await image.WriteAsync(file, CancellationToken.None);
+        return PlainDatabase.DigestOf(file.ToArray());
+    }
 
     private static ReadOnlyMemory<byte> DrawQuery(SeededRandom random) =>
         SqlWire.Encode(
@@ -96,6 +133,18 @@ internal static class SqliteSubject
     private static async ValueTask<string?> ExamineAsync(IStateMachine machine)
     {
         byte[] query = SqlWire.Encode(new SqlQuery([new SqlStatement("PRAGMA integrity_check")]));
+        var database = (SqliteStateMachine)machine;
+        if (database.Replication == ReplicationMode.Effects)
+        {
+            // Queries can be served from the cache, whereas this check reads every page from the disk. A page that
+            // fails its hash discards the store, which raises an alarm.
+            database.CheckIntegrity();
+            if (database.IsDiscarded || database.StructuralDamage is not null)
+            {
+                return database.StructuralDamage;
+            }
+        }
+
         string verdict;
         try
         {
@@ -117,7 +166,7 @@ internal static class SqliteSubject
             return null;
         }
 
-        ((SqliteStateMachine)machine).CheckIntegrity();
+        database.CheckIntegrity();
         return verdict;
     }
 
@@ -125,6 +174,15 @@ internal static class SqliteSubject
     // SQLite can't detect changes inside rows.
     private static long? DrawRot(string file, byte[] bytes, SeededRandom random)
     {
+        // The page store must detect a change of any byte that it needs. A lost sector reads as zeros.
+        if (file.Contains($"/{Generations.StoreDirectory}/", StringComparison.Ordinal))
+        {
+            int end = Array.FindLastIndex(bytes, static each => each != 0);
+            return end < 0 || file.EndsWith(".failed", StringComparison.Ordinal)
+                ? null
+                : Array.FindIndex(bytes, random.Next(0, end), static each => each != 0);
+        }
+
         if (!file.EndsWith(".db", StringComparison.Ordinal) || !file.Contains("state-", StringComparison.Ordinal))
         {
             return null;

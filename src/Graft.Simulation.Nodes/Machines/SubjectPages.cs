@@ -1,0 +1,15 @@
+namespace Graft.Simulation.Nodes;
+
+/// <summary>Describes a <see cref="Subject"/> that replicates effects on pages.</summary>
+/// <param name="Pin">Pins a replica's committed pages. Returns null before the switch to effects.</param>
+/// <param name="Reference">
+/// Returns the command that a machine without an executor must apply instead of an executed one; null to skip it.
+/// </param>
+/// <param name="ContentsOf">Returns the digest of the contents of a machine without an executor.</param>
+/// <param name="Description">Describes the run in reports.</param>
+internal sealed record SubjectPages(
+    Func<IStateMachine, IPinnedPages?> Pin,
+    Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> Reference,
+    Func<IStateMachine, ValueTask<UInt128>> ContentsOf,
+    string Description
+);

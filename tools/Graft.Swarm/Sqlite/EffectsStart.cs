@@ -1,0 +1,13 @@
+namespace Graft.Swarm;
+
+/// <summary>When a simulated SQLite cluster begins to replicate effects.</summary>
+internal enum EffectsStart
+{
+    Never,
+
+    /// <summary>With its first entry.</summary>
+    AtCreation,
+
+    /// <summary>At a random command, while clients write and faults are injected.</summary>
+    UnderLoad,
+}
