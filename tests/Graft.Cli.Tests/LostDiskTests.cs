@@ -43,6 +43,17 @@ public sealed class LostDiskTests
             View.Members.Select(static member => NodeNames.Name(NodeNames.Distinct(View, member)))
         );
 
+    /// <summary>Members that joined under release 0.2.0 have no name, whereas their successors get one.</summary>
+    [Fact]
+    public void An_unnamed_member_that_shares_its_address_is_specified_by_id()
+    {
+        MembersView view = View with { Members = View.Members.SetItem(2, View.Members[2] with { Name = "" }) };
+
+        string advice = StatusText.Advice(view);
+
+        Assert.EndsWith("remove the old member: graft member remove n3\n", advice, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_advice_is_to_take_out_the_one_that_is_gone()
     {

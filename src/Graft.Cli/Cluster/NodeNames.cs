@@ -66,10 +66,12 @@ internal static class NodeNames
 
     /// <summary>
     /// Returns an unambiguous name for use in suggested commands. A node that lost its disk leaves behind an old member
-    /// with the same name and address.
+    /// with the same address, and often the same name. A member without a name would be specified by that address.
     /// </summary>
     internal static string Unique(MembersView view, MemberView member) =>
-        view.Members.Count(other => Name(other) == Name(member)) == 1 ? Name(member) : member.Node.ToString();
+        view.Members.Count(other => Name(other) == Name(member) || other.Address == Name(member)) == 1
+            ? Name(member)
+            : member.Node.ToString();
 
     /// <summary>
     /// Returns the member, with the name replaced by the ID if another member has the same display name.
