@@ -2,6 +2,7 @@ using System.Reflection;
 using Graft.Client;
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Pages;
 using Graft.Sqlite;
 using Graft.Storage;
 using Graft.Supervisor;
@@ -22,6 +23,7 @@ internal static class PlantedBug
         ReadList(typeof(Endpoint).Assembly),
         ReadList(typeof(GraftNode).Assembly),
         ReadList(typeof(GraftClient).Assembly),
+        ReadList(typeof(PageHash).Assembly),
         ReadList(typeof(SqliteStateMachine).Assembly),
         ReadList(typeof(DatabaseGuard).Assembly),
     ];

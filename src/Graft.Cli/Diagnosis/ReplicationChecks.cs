@@ -52,7 +52,7 @@ internal static class ReplicationChecks
             checks.Add(
                 CheckLevel.Ok,
                 "the cluster replicates statements",
-                "effects replication is safer, because only the leader executes SQL:",
+                "consider the new effects replication, where only the leader runs SQL:",
                 $"graft configuration set replication=effects --dry-run{commandSuffix}"
             );
         }
