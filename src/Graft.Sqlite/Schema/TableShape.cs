@@ -35,7 +35,7 @@ internal static class TableShape
 
     /// <summary>
     /// Returns whether <c>VACUUM</c> may assign new rowids, which <c>VACUUM INTO</c> never does. That affects tables
-    /// with neither a primary key nor an index (<c>xferOptimization</c> in SQLite's insert.c).
+    /// with neither a primary key nor an index (<c>xferOptimization</c> in SQLite's insert.c), including SQLite's own.
     /// </summary>
     internal static bool VacuumRenumbers(SqliteConnection connection) =>
         connection.Scalar(
@@ -43,7 +43,12 @@ internal static class TableShape
                 + "WHEN rootpage=0 OR name IN (SELECT tbl_name FROM sqlite_master WHERE type='index') THEN 0 "
                 + "ELSE NOT EXISTS (SELECT 1 FROM temp.pragma_table_info(m.name) WHERE pk>0) END"
         )
-            is not null;
+            is not null
+        || Column(connection, "SELECT name FROM sqlite_master WHERE type='table' AND name GLOB 'sqlite_*'")
+            .Exists(table => HasRowIdGaps(connection, table));
+
+    private static bool HasRowIdGaps(SqliteConnection connection, string table) =>
+        connection.Scalar($"SELECT min(rowid)<>1 OR max(rowid)<>count(*) FROM main.{Quoted(table)}") == "1";
 
     /// <summary>Runs a query and returns the first column of every row.</summary>
     internal static List<string> Column(SqliteConnection connection, string sql)

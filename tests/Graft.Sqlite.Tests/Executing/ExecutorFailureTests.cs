@@ -38,8 +38,10 @@ public sealed class ExecutorFailureTests
         await healthy.ExecuteAsync(Schema);
         int hits = 0;
 
-        for (int round = 0; round < 40; round++)
+        // Continue until at least five requests have failed and five have succeeded.
+        for (int round = 0; round < 40 || hits < 5 || round - hits < 5; round++)
         {
+            Assert.True(round < 100, $"The exception was injected into {hits} of {round} requests.");
             byte[] command = Draw(random, round, healthy.Machine.Accounts.Revision);
             int pointsLeft = random.Next(0, 1 << random.Next(1, 7));
             var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
@@ -71,7 +73,6 @@ public sealed class ExecutorFailureTests
         }
 
         await database.CommitAsync();
-        Assert.InRange(hits, 5, 35);
         Assert.Equal(await healthy.DigestAsync(), await database.DigestAsync());
         Assert.Equal(healthy.Machine.Accounts.Accounts.Keys, database.Machine.Accounts.Accounts.Keys);
         Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));

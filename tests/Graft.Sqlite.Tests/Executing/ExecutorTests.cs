@@ -133,6 +133,20 @@ public sealed class ExecutorTests
     }
 
     [Fact]
+    public async Task Vacuum_closes_rowid_gaps_in_the_tables_of_sqlite()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT); CREATE TABLE u(a INTEGER PRIMARY KEY AUTOINCREMENT);"
+                + "INSERT INTO t VALUES (5); INSERT INTO u VALUES (7); DROP TABLE t"
+        );
+
+        await database.ExecuteAsync("VACUUM");
+
+        Assert.Equal("1|7", await database.RowsAsync("SELECT rowid, seq FROM sqlite_sequence"));
+    }
+
+    [Fact]
     public async Task Effects_carry_the_highest_inserted_rowid_of_each_table()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
