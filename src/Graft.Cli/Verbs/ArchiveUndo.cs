@@ -103,6 +103,7 @@ internal static partial class ArchiveUndo
                 );
                 await CatchUpAsync(waits: isArchiving);
                 bool isCheckable = isArchiving && history.IsComplete;
+                bool wasLoaded = history.IsLoaded;
                 history.IsCurrent &= attempt <= AttemptsWithProofMax;
                 UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
@@ -119,11 +120,11 @@ internal static partial class ArchiveUndo
                 bool isConfirmed = text == confirmed || run.Typed.GetValue(yes);
                 await ConfirmAsync(run, text, isConfirmed, cancellation);
                 confirmed = text;
-                if (!isConfirmed && plan.Reverted.Count > 0 && attempt < AttemptsMax)
+                if (!isConfirmed && attempt < AttemptsMax)
                 {
                     // The prompt may have been open for a long time.
                     await CatchUpAsync(waits: false);
-                    if (plan.FindRewritten(history).Count > 0)
+                    if (history.IsLoaded != wasLoaded || plan.FindRewritten(history).Count > 0)
                     {
                         run.Inform("a client has written rows of the plan; planning it again");
                         continue;
@@ -154,13 +155,21 @@ internal static partial class ArchiveUndo
                 List<(string Table, string Outcome)> outcome = plan.RecordOutcome(
                     await ReadOutcomeAsync(run, connection, plan, index, cancellation)
                 );
-                if (plan.Reverted.Count > 0 && source.Cluster == connection.Client.Cluster)
+
+                // A rowid is also in use if a restore has brought the row back since the plan.
+                bool hasRenumbered = plan.Tables.Any(static table => table.NewRowIds.Count > 0);
+                if ((plan.Reverted.Count > 0 || hasRenumbered) && source.Cluster == connection.Client.Cluster)
                 {
                     bool isChecked = index > 0 && await ReplayUntilScriptAsync(index);
                     outcome.AddRange(await CorrectAsync(run, connection, request, plan, sql, cancellation));
                     if (isCheckable && !isChecked)
                     {
                         plan.RecordUnchecked();
+                    }
+
+                    if (history.IsLoaded != wasLoaded)
+                    {
+                        plan.RecordReplacement();
                     }
                 }
 

@@ -141,6 +141,21 @@ internal sealed class ComparedTable
             select $"{column} IS ({Now.Defaults[column]})",
         ]);
 
+    /// <summary>A condition that no client has written or replaced a changed row since the plan.</summary>
+    /// <remarks>
+    /// If the key isn't the rowid, a REPLACE moves the row to a new rowid, and the update hook never reports the old
+    /// one (https://sqlite.org/c3ref/update_hook.html).
+    /// </remarks>
+    internal string IsAsPlanned(string[] key)
+    {
+        string isUnchanged = IsUnchanged(Read(After, key)!);
+        return
+            Now is { HasHiddenRowId: true, IsKeyedByRowId: false }
+            && _database.Integer($"SELECT {Now.RowId} FROM {Now.From} WHERE {HasKey(key)}") is { } rowId
+            ? $"{isUnchanged} AND {Now.RowId}={Literal(rowId)}"
+            : isUnchanged;
+    }
+
     /// <summary>A condition that a row has the same unique text, such as an email address; null without one.</summary>
     internal string? HasUniqueText(Dictionary<string, string> values) =>
         values.Where(pair => Now!.Unique.Contains(pair.Key) && pair.Value[0] is '\'' or 'X' or 'C').ToArray()

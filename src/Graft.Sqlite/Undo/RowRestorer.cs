@@ -89,10 +89,8 @@ internal sealed class RowRestorer(
         string update = $"UPDATE {OnConflict(table)}{table.Quoted} SET {set} WHERE {table.HasKey(row.Key)}";
         return row.IsRequired || Displaced.Contains(row)
             ? TryRun(row, $"{update};\n", Require("changes()=1"))
-            : TryRun(row, $"{update} AND {IsUnchanged(row)};\n", journal.SkipIfMissed(row));
+            : TryRun(row, $"{update} AND {table.IsAsPlanned(row.Key)};\n", journal.SkipIfMissed(row));
     }
-
-    private static string IsUnchanged(UndoRow row) => row.Table.IsUnchanged(row.Table.Read(row.Table.After, row.Key)!);
 
     // Moves a row out of the way of others, using the first placeholder that the table's constraints accept.
     private void Displace(UndoRow row)
@@ -119,7 +117,7 @@ internal sealed class RowRestorer(
             _ => $"-4000000000000-{number}",
             column => $"{column}+0.5",
         ];
-        string where = $"{table.HasKey(row.Key)}{(row.IsRequired ? "" : $" AND {IsUnchanged(row)}")}";
+        string where = $"{table.HasKey(row.Key)}{(row.IsRequired ? "" : $" AND {table.IsAsPlanned(row.Key)}")}";
         string? error = _errors.GetValueOrDefault(row);
 
         // Only some of the changed columns may be unique, and the others may accept no placeholder.

@@ -86,8 +86,15 @@ internal static class UndoCorrection
     {
         string[] columns = [.. row.Changed.Intersect(table.Columns, StringComparer.Ordinal)];
         Dictionary<string, string> written = table.Read(table.After, row.Key)!;
-        string isReverted = ComparedTable.HasValues(
-            table.Read(table.Before, row.Key)!.Where(pair => columns.Contains(pair.Key))
+        Dictionary<string, string> old = table.Read(table.Before, row.Key)!;
+
+        // Compare the whole row, because a client may have written it again since the undo.
+        string isReverted = table.IsUnchanged(
+            written.ToDictionary(
+                static pair => pair.Key,
+                pair => columns.Contains(pair.Key, StringComparer.Ordinal) ? old[pair.Key] : pair.Value,
+                StringComparer.Ordinal
+            )
         );
         return $"UPDATE {RowRestorer.OnConflict(table)}{table.Quoted} SET "
             + $"{string.Join(',', columns.Select(column => $"{column}={written[column]}"))} "

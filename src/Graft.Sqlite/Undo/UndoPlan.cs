@@ -95,6 +95,18 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
         }
     }
 
+    /// <summary>Records that the database was replaced between the plan and the script.</summary>
+    internal void RecordReplacement()
+    {
+        foreach (UndoTablePlan table in tables.Where(static table => table.Inserted + table.Updated > 0))
+        {
+            table.Omit(
+                "the database was replaced by a load or a restore during the undo, so check the restored rows, "
+                    + "which may be duplicates"
+            );
+        }
+    }
+
     /// <summary>Returns the query for a page of the rows that the script renumbered or skipped.</summary>
     /// <param name="last">The last row of the previous page; null for the first page.</param>
     internal string OutcomeQuery(string[]? last) => UndoJournal.OutcomeQuery(journal, last);

@@ -236,7 +236,7 @@ internal sealed class UndoPlanner
 
         foreach (UndoRow row in rows.Where(static row => row.IsRequired))
         {
-            Write(Require(row.Table.Exists(row.Key, row.Table.IsUnchanged(row.Table.Read(row.Table.After, row.Key)!))));
+            Write(Require(row.Table.Exists(row.Key, row.Table.IsAsPlanned(row.Key))));
         }
     }
 

@@ -292,6 +292,44 @@ public sealed class ArchiveUndoEvidenceTests
         Assert.Equal("2,0", await server.ReadAsync($"SELECT id, kind FROM graft_undo_{mistake}_u"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_restore_after_the_plan_is_noticed(bool isPrompted)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+        await new TestTerminal().ExpectAsync(0, "backup", server.PathOf("copy.db"), "-c", server.Peer);
+        ulong mistake = await server.WriteAsync("DELETE FROM o");
+        await server.SealAsync();
+        bool hasRestored = false;
+        async Task RestoreOnceAsync(string line)
+        {
+            if (line.Contains("will be restored", StringComparison.Ordinal) && !hasRestored)
+            {
+                hasRestored = true;
+                string[] restore = ["restore", server.PathOf("copy.db"), "--safety-copy", server.PathOf("safety.db")];
+                await new TestTerminal().ExpectAsync(0, [.. restore, "--yes", "-c", server.Peer]);
+                await server.SealAsync();
+            }
+        }
+
+        using var output = new LineWatcher(RestoreOnceAsync);
+        string[] undo = ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer];
+        int code = await GraftProgram.RunAsync(
+            isPrompted ? undo : [.. undo, "--yes"],
+            new TestTerminal { Input = "y\ny\n" }.Terminal with
+            {
+                Error = output,
+                IsInputTerminal = isPrompted,
+            }
+        );
+
+        Assert.True(code == 11, output.ToString());
+        Assert.Contains("the database was replaced", output.ToString(), StringComparison.Ordinal);
+        Assert.Equal(isPrompted ? "2" : "4", await server.ReadAsync("SELECT count(*) FROM o"));
+    }
+
     [Fact]
     public async Task A_parent_that_changes_after_every_plan_does_not_fail_the_other_rows()
     {

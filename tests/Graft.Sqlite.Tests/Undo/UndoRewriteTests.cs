@@ -63,6 +63,40 @@ public sealed class UndoRewriteTests : IDisposable
         Assert.Equal((0, plan.SkippedRows), (Undo().RestoredRows, _files.Plan().SkippedRows));
     }
 
+    [Theory]
+    [InlineData("REPLACE INTO t VALUES ('a', 1)")]
+    [InlineData("DELETE FROM t WHERE id = 'a'; INSERT INTO t VALUES ('a', 1)")]
+    public void A_row_that_is_replaced_under_a_new_rowid_after_the_plan_is_kept(string meanwhile)
+    {
+        Write("CREATE TABLE t(id TEXT PRIMARY KEY, v); INSERT INTO t VALUES ('a', 0), ('b', 0)");
+        _files.Mistake(() => Write("UPDATE t SET v = 1"));
+        UndoPlan plan = _files.Plan();
+        Write(meanwhile);
+
+        Assert.Null(_files.TryWrite(_files.Script));
+        _files.RecordOutcome(plan);
+
+        Assert.Equal("1 0", Read("SELECT v FROM t"));
+        Assert.Equal(("id='a'", UndoJournal.ConcurrentWrite), Assert.Single(plan.Tables.Single().Skipped));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("WITHOUT ROWID")]
+    public void The_correction_keeps_a_row_that_was_written_after_the_script(string option)
+    {
+        Start(option);
+        UndoPlan plan = _files.Plan();
+        Write(SameValue);
+        Assert.Null(_files.TryWrite(_files.Script));
+        Write("REPLACE INTO t VALUES (2, 0, 9)");
+
+        _files.Correct(plan);
+
+        Assert.Equal("0", Read("SELECT v FROM t WHERE other = 9"));
+        Assert.EndsWith("so check them: id=2", plan.Tables.Single().Omission, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_write_that_cannot_be_put_back_is_named()
     {
