@@ -25,11 +25,8 @@ internal sealed class Subject(
     private readonly HashSet<int> _earlyCommits = [];
     private readonly List<(int Length, string Node, UInt128 Digest)> _maybeAhead = [];
 
-    // Under effects replication: by the number of commands, and by a command's position.
-    private readonly Dictionary<int, (string Node, UInt128 Value)> _checksums = [];
-    private readonly Dictionary<int, (string Node, UInt128 Value)> _pages = [];
-    private readonly Dictionary<int, UInt128> _contents = [];
-    private readonly Dictionary<int, ExecutedCommand> _executed = [];
+    /// <summary>What the replicas have applied under effects replication.</summary>
+    internal EffectsHistory Effects { get; } = new();
 
     /// <summary>Set if the state machine may switch to effects replication.</summary>
     internal SubjectPages? Pages { get; init; }
@@ -193,19 +190,8 @@ internal sealed class Subject(
     /// <summary>Records that a replica applied the effects of an execution.</summary>
     internal void RecordExecuted(CommandHistory history, string node, ExecutedCommand executed, in AppliedAt at)
     {
-        _executed.TryAdd(executed.Position, executed);
+        Effects.Record(executed);
         RecordApplied(history, node, executed.Position, executed.Command, at, executed.Result);
-    }
-
-    /// <summary>Records and compares the checksum of a replica's pages after <c>length</c> commands.</summary>
-    internal void RecordChecksum(CommandHistory history, string node, int length, UInt128 checksum) =>
-        RecordEqual(history, _checksums, length, (node, checksum));
-
-    /// <summary>Records and compares a hash of the bytes of a replica's pages after <c>length</c> commands.</summary>
-    internal void RecordPages(CommandHistory history, string node, int length, UInt128 hash, UInt128 contents)
-    {
-        RecordEqual(history, _pages, length, (node, hash));
-        _contents[length] = contents;
     }
 
     /// <summary>Forgets everything that follows the first <c>length</c> commands, which a recovery has lost.</summary>
@@ -215,11 +201,12 @@ internal sealed class Subject(
         _queries.RemoveAll(query => query.Length > length);
         _maybeAhead.RemoveAll(state => state.Length >= length);
         _earlyCommits.RemoveWhere(position => position >= length);
-        RemoveFrom(_executed, length);
-        RemoveFrom(_states, length + 1);
-        RemoveFrom(_checksums, length + 1);
-        RemoveFrom(_contents, length + 1);
-        RemoveFrom(_pages, length + 1);
+        foreach (int later in _states.Keys.Where(key => key > length).ToArray())
+        {
+            _states.Remove(later);
+        }
+
+        Effects.Forget(length);
     }
 
     /// <summary>Checks a caller's response against the one recorded at the command's position.</summary>
@@ -323,7 +310,7 @@ internal sealed class Subject(
                 Compare(history, $"after command {length}, a query returned", expected, answer, request);
             }
 
-            if (_contents.TryGetValue(length, out UInt128 contents))
+            if (Effects.ContentsAfter(length) is { } contents)
             {
                 history.Require(
                     contents == await Pages!.ContentsOf(model),
@@ -350,33 +337,9 @@ internal sealed class Subject(
         }
     }
 
-    private static void RemoveFrom<T>(IDictionary<int, T> records, int first)
-    {
-        foreach (int key in records.Keys.Where(key => key >= first).ToArray())
-        {
-            records.Remove(key);
-        }
-    }
-
-    private static void RecordEqual(
-        CommandHistory history,
-        Dictionary<int, (string Node, UInt128 Value)> known,
-        int length,
-        (string Node, UInt128 Value) found
-    )
-    {
-        if (!known.TryAdd(length, found) && known[length].Value != found.Value)
-        {
-            history.Require(
-                false,
-                $"all nodes have byte-identical pages: after {length} commands, {found} differs from {known[length]}"
-            );
-        }
-    }
-
     private ReadOnlyMemory<byte>? ReferenceAt(int position)
     {
-        if (!_executed.TryGetValue(position, out ExecutedCommand? executed))
+        if (Effects.ExecutedAt(position) is not { } executed)
         {
             return _applied[position].Command;
         }

@@ -116,7 +116,7 @@ internal sealed class TestedExecutingMachine(
             return;
         }
 
-        Subject.RecordChecksum(History, Node, Committed, pages.Checksum);
+        Subject.Effects.RecordChecksum(History, Node, Committed, pages.Checksum);
         bool isPinning = Committed / PinnedCommands % 2 == 0;
         if (isPinning && _pinned is null)
         {
@@ -189,7 +189,7 @@ internal sealed class TestedExecutingMachine(
     private void Compare(IPinnedPages pages, int length)
     {
         (UInt128 bytes, UInt128 contents) = pages.Read();
-        Subject.RecordPages(History, Node, length, bytes, contents);
+        Subject.Effects.RecordPages(History, Node, length, bytes, contents);
     }
 
     private void Unpin()
