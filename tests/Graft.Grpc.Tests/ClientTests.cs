@@ -92,8 +92,12 @@ public sealed class ClientTests : IAsyncDisposable
         using GraftGrpcClient client = Client(node);
         byte[] large = new byte[(1 << 20) + 1];
 
+        // An attempt that timed out would leave the outcome unknown, even if the next attempt were rejected.
+        var options = new GraftGrpcClientOptions { AttemptTimeout = HangLimit.Duration };
+        options.Addresses.Add(node.Address);
+        using var patient = new GraftGrpcClient(options);
         RejectedException tooLarge = await Assert.ThrowsAsync<RejectedException>(async () =>
-            await client.WriteAsync(large, cancellation: Bound)
+            await patient.WriteAsync(large, HangLimit.Duration, Bound)
         );
         await node.DisposeAsync();
         _nodes.Remove(node);

@@ -331,7 +331,6 @@ public sealed class FaultTests
 
         public long BytesMax => 10;
 
-        public int Read(Span<byte> part) =>
-            _left-- > 0 ? 1 : throw new ExecutorBugException("a bug");
+        public int Read(Span<byte> part) => _left-- > 0 ? 1 : throw new ExecutorBugException("a bug");
     }
 }
