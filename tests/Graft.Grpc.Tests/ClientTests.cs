@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Testing;
 
 namespace Graft.Grpc.Tests;
 
