@@ -5,7 +5,7 @@ namespace Graft.Archive;
 
 /// <summary>Finds out which writes took effect under effects replication (docs/internals/effects.md).</summary>
 /// <remarks>
-/// An entry doesn't show that by itself: it depends on the chain of executions and on the session table. So the node's
+/// The outcome isn't in the entry: it depends on the chain of executions and on the session table. So the node's
 /// own state is replayed from the preceding base snapshot, without the database, which is most of that snapshot.
 /// </remarks>
 /// <param name="source">The archive.</param>

@@ -14,7 +14,7 @@ internal sealed class Segment(uint number, IDiskFile file) : IDisposable
     internal IDiskFile File { get; } = file;
 
     /// <summary>
-    /// The handle for fsyncs, which run beside the writer's appends: a handle serves one writing thread at a time. It
+    /// The handle for fsyncs, which overlap the writer's appends: a handle serves one writing thread at a time. It
     /// is opened before the first write, because Linux reports a writeback error to the descriptors that were open when
     /// the error occurred (Documentation/filesystems/vfs.rst, "Handling errors during writeback").
     /// </summary>
