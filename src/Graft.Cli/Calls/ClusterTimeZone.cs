@@ -103,6 +103,13 @@ internal static class ClusterTimeZone
         Invocation run,
         Connection connection,
         CancellationToken cancellation
+    ) => (await QueryLeaderAsync(run, connection, cancellation))?.Vitals;
+
+    /// <summary>Returns the leader's address and health report, or null if the address is unknown.</summary>
+    internal static async Task<(NodeAddress Address, NodeVitals Vitals)?> QueryLeaderAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
     )
     {
         MembersView view = await connection.CallAsync(
@@ -115,13 +122,8 @@ internal static class ClusterTimeZone
             return null;
         }
 
-        NodeReport report = await NodeReport.QueryAsync(
-            run,
-            NodeAddress.Parse(leader.Address),
-            run.Timeout,
-            isMeasured: false,
-            cancellation
-        );
-        return report.Vitals;
+        var address = NodeAddress.Parse(leader.Address);
+        NodeReport report = await NodeReport.QueryAsync(run, address, run.Timeout, isMeasured: false, cancellation);
+        return (address, report.Vitals);
     }
 }

@@ -95,19 +95,12 @@ internal static class ClusterReplication
         CancellationToken cancellation
     )
     {
-        MembersView view = await connection.CallAsync(
-            CallKind.Read,
-            (client, cancel) => client.Roster.ListAsync(default, cancel),
-            cancellation
-        );
-        if (view.Find(view.Leader) is { Address.Length: > 0 } leader)
+        if (
+            await ClusterTimeZone.QueryLeaderAsync(run, connection, cancellation) is
+            { Vitals.ReplicatesEffects: not null } leader
+        )
         {
-            var address = NodeAddress.Parse(leader.Address);
-            NodeReport report = await NodeReport.QueryAsync(run, address, run.Timeout, isMeasured: false, cancellation);
-            if (report.Vitals.ReplicatesEffects is not null)
-            {
-                return address;
-            }
+            return leader.Address;
         }
 
         throw new FailureException(
