@@ -6,7 +6,7 @@ namespace Graft.Sqlite;
 public sealed record SqliteOptions
 {
     /// <summary>The replication mode of a new database, for the library, the server and the CLI.</summary>
-    internal const ReplicationMode DefaultReplication = ReplicationMode.Statements;
+    internal const ReplicationMode DefaultReplication = ReplicationMode.Effects;
 
     /// <summary>
     /// Gets the data directory, which is created if missing. The directory must be on a local disk and used only by
