@@ -12,7 +12,7 @@ internal sealed class EffectsNodes(TimeSpan workload) : IAsyncDisposable
 
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
 
-    internal GraftNodes Nodes { get; } = new(workload) { Environment = [("GRAFT_REPLICATION", "effects")] };
+    internal GraftNodes Nodes { get; } = new(workload);
 
     public async ValueTask DisposeAsync()
     {

@@ -2,7 +2,7 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>Chooses the replication mode in which the current test runs.</summary>
 /// <remarks>
-/// The suite uses effects replication, unless <c>GRAFT_REPLICATION=statements</c> is set. A test of a mechanism that
+/// The suite uses effects replication, unless <c>GRAFT_TEST_REPLICATION=statements</c> is set. A test of a mechanism that
 /// only one mode has carries the trait <c>Replication</c>, and always runs in that mode.
 /// </remarks>
 internal static class TestReplication
@@ -11,7 +11,7 @@ internal static class TestReplication
     internal const string Statements = nameof(ReplicationMode.Statements);
     internal const string Effects = nameof(ReplicationMode.Effects);
 
-    private const string Variable = "GRAFT_REPLICATION";
+    private const string Variable = "GRAFT_TEST_REPLICATION";
 
     private static readonly ReplicationMode Default = Environment.GetEnvironmentVariable(Variable) switch
     {

@@ -52,7 +52,7 @@ internal static class ReplicationChecks
             checks.Add(
                 CheckLevel.Ok,
                 "the cluster replicates statements",
-                "consider the new effects replication; only the leader runs SQL:",
+                "switch to effects replication, in which only the leader runs SQL:",
                 $"graft configuration set replication=effects --dry-run{commandSuffix}"
             );
         }

@@ -37,7 +37,7 @@ public sealed record SqliteOptions
     public SqlTimeZone? TimeZone { get; init; }
 
     /// <summary>
-    /// Gets the replication mode of a new database. The default is <see cref="ReplicationMode.Statements"/>. The node
+    /// Gets the replication mode of a new database. The default is <see cref="ReplicationMode.Effects"/>. The node
     /// that first agrees on an engine decides, so use the same value on all nodes. An existing database keeps its mode
     /// until <c>SqliteDatabase.SwitchToEffectsAsync</c> is called. A state machine that the application wraps or drives
     /// directly ignores this option.

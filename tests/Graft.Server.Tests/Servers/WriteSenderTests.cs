@@ -44,9 +44,15 @@ public sealed class WriteSenderTests : IAsyncLifetime
         await using CallConnection connection = await ConnectAsync(token);
         await WriteAsync(connection, SqlWire.Encode(new SqlRequest([new SqlStatement(Insert)])));
 
-        LogPage log = await Database.Group.ReadLogAsync(first, 100, Token);
-        LogLine[] commands = [.. log.Entries.Where(static entry => !entry.Command.IsEmpty)];
-        Assert.True(commands.Length >= 10);
+        // A page of the log is limited in bytes, and the script's entries also carry its pages.
+        List<LogLine> commands = [];
+        for (LogIndex next = first, last = (await Database.Group.StatusAsync()).Commit; next <= last; next = next.Next)
+        {
+            LogPage log = await Database.Group.ReadLogAsync(next, 1, Token);
+            commands.AddRange(log.Entries.Where(static entry => !entry.Command.IsEmpty));
+        }
+
+        Assert.InRange(commands.Count, 10, int.MaxValue);
         Assert.All(commands, static entry =>
         {
             Assert.True(CommandSender.IsPresent(entry.Command.Span), SqlWire.Describe(entry.Command));
