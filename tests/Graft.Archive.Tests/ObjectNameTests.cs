@@ -20,6 +20,7 @@ public sealed class ObjectNameTests
         new BasePartName(Base, 0, BytesOfAll: null),
         new BasePartName(Base, 1, BytesOfAll: 17_000_000),
         new SkipName(Sample.Cluster, Sample.Group, Sample.Epoch, new(7)),
+        new SkipName(Sample.Cluster, Sample.Group, Sample.Epoch, new(7)) { Command = new(9) },
         new EngineName(Sample.Cluster, new string('a', 64)),
     ];
 

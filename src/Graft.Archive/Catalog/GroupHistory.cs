@@ -14,6 +14,7 @@ internal sealed class GroupHistory
 {
     private readonly ArchivedSegment[] _segments;
     private readonly ArchivedBase[] _bases;
+    private readonly SkipName[] _confirmedSkips;
 
     /// <param name="group">The group.</param>
     /// <param name="epoch">The cluster's epoch.</param>
@@ -33,7 +34,12 @@ internal sealed class GroupHistory
         [
             .. segments.OrderBy(static segment => segment.First).ThenByDescending(static segment => segment.IsSealed),
         ];
-        _bases = [.. bases.OrderBy(static each => each.Last).ThenBy(static each => each.Bytes)];
+        AllBases = [.. bases.OrderBy(static each => each.Last).ThenBy(static each => each.Bytes)];
+
+        // A marker counts once the archive reaches its command, so that a stray one can't rule out all later snapshots.
+        LogIndex? end = Known?.Last;
+        _confirmedSkips = [.. skips.Where(skip => skip.Command <= end)];
+        _bases = [.. AllBases.Where(each => !Array.Exists(_confirmedSkips, skip => skip.Invalidates(each.Last)))];
         Logged = IndexRange.Join(_segments.Select(static segment => new IndexRange(segment.First, segment.Last)));
         Restorable = IndexRange.Join([
             .. _bases.Select(static each => new IndexRange(each.Last, each.Last)),
@@ -58,8 +64,16 @@ internal sealed class GroupHistory
     /// <summary>The last entry in any segment, or zero if there is none.</summary>
     internal LogIndex LastLogged => Logged is [.., var newest] ? newest.Last : default;
 
-    /// <summary>The base snapshots, oldest first.</summary>
+    /// <summary>The base snapshots that a restore can start from, oldest first.</summary>
+    /// <remarks>Restores, verification, the snapshot schedule and retention all choose from this list.</remarks>
     internal IReadOnlyList<ArchivedBase> Bases => _bases;
+
+    /// <summary>Like <see cref="Bases"/>, but including those that may contain a skipped entry.</summary>
+    internal IReadOnlyList<ArchivedBase> AllBases { get; }
+
+    /// <summary>The skipped entries for which <see cref="Bases"/> doesn't account, as in an archive of 0.2.0.</summary>
+    internal IEnumerable<LogIndex> SkipsWithoutCommand =>
+        Skips.Select(static skip => skip.Index).Except(_confirmedSkips.Select(static skip => skip.Index));
 
     /// <summary>The ranges of available restore points.</summary>
     internal IReadOnlyList<IndexRange> Restorable { get; }
@@ -76,7 +90,7 @@ internal sealed class GroupHistory
             [
                 .. _segments.Select(static segment => segment.First),
                 .. _segments.Select(static segment => segment.Last),
-                .. _bases.Select(static each => each.Last),
+                .. AllBases.Select(static each => each.Last),
             ];
             return ends.Length == 0 ? null : new(ends.Min(), ends.Max());
         }
@@ -155,7 +169,7 @@ internal sealed class GroupHistory
             Group,
             Epoch,
             _segments.Where(segment => segment.Object.ToString() != name),
-            _bases.Where(each => !name.StartsWith(each.Name.ToString(), StringComparison.Ordinal)),
+            AllBases.Where(each => !name.StartsWith(each.Name.ToString(), StringComparison.Ordinal)),
             Skips
         );
 

@@ -30,6 +30,19 @@ internal static class NameReader
                     NameText.Base => ReadBase(new(cluster), new(groupId), new(epochValue), parts),
                     NameText.Skip when parts is [string index] && NameText.TryRead(index, out ulong skipped) =>
                         new SkipName(new(cluster), new(groupId), new(epochValue), new(skipped)),
+                    NameText.Skip
+                        when parts is [string index, string later]
+                            && NameText.TryRead(index, out ulong skipped)
+                            && NameText.TryRead(later, out ulong command)
+                            && skipped < command => new SkipName(
+                        new(cluster),
+                        new(groupId),
+                        new(epochValue),
+                        new(skipped)
+                    )
+                    {
+                        Command = new(command),
+                    },
                     NameText.Heartbeat
                         when parts is [string time, string last]
                             && NameText.TryRead(time, out DateTimeOffset made)

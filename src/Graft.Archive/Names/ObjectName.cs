@@ -86,8 +86,20 @@ internal sealed record BasePartName(BaseName Base, int Number, long? BytesOfAll)
 /// <param name="Index">The entry that must not be applied.</param>
 internal sealed record SkipName(ClusterId Cluster, GroupId Group, Epoch Epoch, LogIndex Index) : ObjectName(Cluster)
 {
+    /// <summary>
+    /// The index of the skip command. Null in the name that 0.2.0 reads, which is written for each skip as well.
+    /// </summary>
+    internal LogIndex? Command { get; init; }
+
+    /// <summary>
+    /// Whether a snapshot that ends with this entry may have been taken after applying the skipped one.
+    /// </summary>
+    /// <remarks>A node that has applied the entry rebuilds its state before it gets past the command.</remarks>
+    internal bool Invalidates(LogIndex snapshot) => Index <= snapshot && snapshot < Command;
+
     public override string ToString() =>
-        $"{OfGroup(Cluster, Group)}{NameText.Of(Epoch.Value)}/{NameText.Skip}/{NameText.Of(Index.Value)}";
+        $"{OfGroup(Cluster, Group)}{NameText.Of(Epoch.Value)}/{NameText.Skip}/{NameText.Of(Index.Value)}"
+        + (Command is { } command ? $"-{NameText.Of(command.Value)}" : "");
 }
 
 /// <summary>The name of a heartbeat: an empty object that shows how current the archive is.</summary>

@@ -92,7 +92,7 @@ internal sealed record GroupListing(
             newest.Group,
             newest.Epoch,
             newest.Pieces.Where(each => each.Last <= last),
-            newest.Bases.Where(each => each.Last <= last),
+            newest.AllBases.Where(each => each.Last <= last),
             [.. newest.Skips.Where(each => each.Index <= last)]
         );
         return new(

@@ -32,7 +32,8 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
         RestorePoint goal = IsNewest && End is { } end ? RestorePoint.After(end) : restorePoint;
         if (reached is not null && Array.Find(histories, each => each.Epoch == reached.Name.Epoch) is { } same)
         {
-            var rest = new GroupHistory(same.Group, same.Epoch, same.Pieces, [reached], same.Skips);
+            // The replay has omitted the skipped entries, so no marker invalidates its state.
+            var rest = new GroupHistory(same.Group, same.Epoch, same.Pieces, [reached], skips: []);
             if (goal.PlanIn(rest).Plan is { } further && further.Base == reached && !LacksEnd(same, further))
             {
                 return (same, further, CanResume: true);

@@ -24,11 +24,20 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
     {
         CheckedObject[] read = [.. chain.Data.Select(checks.Find).OfType<CheckedObject>()];
 
+        // Archives of 0.2.0 have no markers with a command, so require one only if it rules out the base snapshot.
+        SkipName[] logged =
+        [
+            .. from skip in read.SelectMany(static each => each.Skipped)
+            let name = new SkipName(id, chain.History.Group, chain.History.Epoch, skip.Entry)
+            from marker in (SkipName[])[name, name with { Command = skip.Command }]
+            select marker,
+        ];
+
         // A restore ignores an unreadable marker that its base snapshot covers.
         SkipName[] markers =
         [
-            .. read.SelectMany(static each => each.Skipped)
-                .Select(index => new SkipName(id, chain.History.Group, chain.History.Epoch, index))
+            .. logged
+                .Where(name => name.Command is null || name.Invalidates(chain.BaseLast))
                 .Where(name => listing.Find(name.ToString()) is null)
                 .Concat(
                     listing
@@ -40,7 +49,7 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
         ];
 
         // Writing any other marker again would make it authentic, and restores would then omit a write.
-        SkipName[] confirmed = Array.FindAll(markers, marker => read.Any(each => each.Skipped.Contains(marker.Index)));
+        SkipName[] confirmed = Array.FindAll(markers, marker => logged.Contains(marker));
         ChainProblem? problem =
             Array.Find(read, static each => each.HasOtherKey) is { } locked
                 ? new(ChainProblemKind.Outdated, OfKey(locked))
@@ -100,7 +109,7 @@ internal sealed record ChainProblem(ChainProblemKind Kind, string Why)
             {
                 LogName log => log.Last,
                 BasePartName part => part.Base.Last.Index,
-                SkipName skip => skip.Index,
+                SkipName skip => skip.Command ?? skip.Index,
                 HeartbeatName heartbeat => heartbeat.Index,
                 _ => default,
             };

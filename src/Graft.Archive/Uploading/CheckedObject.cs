@@ -28,8 +28,8 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
     /// <summary>The last entry that switches from statements to effects, or zero if there is none.</summary>
     internal LogIndex Switch { get; init; }
 
-    /// <summary>The entries that this object's skip instructions refer to.</summary>
-    internal IReadOnlyList<LogIndex> Skipped { get; init; } = [];
+    /// <summary>This object's skip commands, and the entries that they refer to.</summary>
+    internal IReadOnlyList<(LogIndex Entry, LogIndex Command)> Skipped { get; init; } = [];
 
     /// <summary>The error for the current key, if a follower read the object with an earlier key instead.</summary>
     internal ArchiveException? CurrentKeyError { get; init; }
@@ -108,7 +108,7 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
     {
         Epoch epoch = group.Epoch;
         using LogObject log = await LogObject.OpenAsync(store, listed.Name, keys, cancellation);
-        var skipped = new List<LogIndex>();
+        var skipped = new List<(LogIndex, LogIndex)>();
         DateTimeOffset? firstTime = null;
         LogIndex libraryChange = default;
         LogIndex switchEntry = default;
@@ -124,7 +124,7 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
                 switchEntry = EffectsEntry.EndsStatements(entry) ? entry.Id.Index : switchEntry;
                 if (LogReplay.SkippedBy(entry) is { } index)
                 {
-                    skipped.Add(index);
+                    skipped.Add((index, entry.Id.Index));
                 }
             }
         }

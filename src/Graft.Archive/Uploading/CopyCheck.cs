@@ -126,7 +126,7 @@ internal static class CopyCheck
                 history.Group,
                 history.Epoch,
                 history.Pieces.Where(each => each.Last <= committed),
-                history.Bases.Where(each => each.Last <= committed),
+                history.AllBases.Where(each => each.Last <= committed),
                 history.Skips
             );
     }

@@ -60,14 +60,25 @@ internal sealed class RestoreChain
         Func<CheckedObject?, bool> isUsable
     )
     {
+        // A restore rules out base snapshots by a marker's name alone.
         var found = Inventory.Of(
-            [.. listing.Permanent.Where(each => isUsable(checks.Find(each.Name)))],
+            [
+                .. listing.Permanent.Where(each =>
+                    isUsable(checks.Find(each.Name)) || ObjectName.Parse(each.Name) is SkipName { Command: not null }
+                ),
+            ],
             new Dictionary<TailName, IReadOnlyList<LogRun>>()
         );
         GroupHistory? permanent = found.Histories is [var only] ? only : null;
         IEnumerable<ArchivedSegment> tails = listing.Tails.SelectMany(each => checks.Find(each.Name)?.Pieces ?? []);
         return new(
-            new(group, epoch, (permanent?.Pieces ?? []).Concat(tails), permanent?.Bases ?? [], permanent?.Skips ?? []),
+            new(
+                group,
+                epoch,
+                (permanent?.Pieces ?? []).Concat(tails),
+                permanent?.AllBases ?? [],
+                permanent?.Skips ?? []
+            ),
             found.Unfinished
         )
         {

@@ -117,7 +117,7 @@ internal static class RestoreDecision
             group,
             epoch,
             (own?.Pieces ?? []).Union(chain.History.Pieces).Where(each => each.Last <= settled),
-            (own?.Bases ?? []).Where(each => each.Last <= settled),
+            (own?.AllBases ?? []).Where(each => each.Last <= settled),
             own?.Skips ?? []
         );
         return new(

@@ -77,8 +77,8 @@ internal static class Retention
         return
         [
             .. earlier
-                .SelectMany(static each => each.Bases)
-                .Concat(current.Bases.Where(each => each.Last < first.Last))
+                .SelectMany(static each => each.AllBases)
+                .Concat(current.AllBases.Where(each => each.Last < first.Last))
                 .SelectMany(NamesOf),
             .. earlier
                 .SelectMany(static each => each.Pieces)
@@ -87,15 +87,15 @@ internal static class Retention
         ];
     }
 
-    // Finds the oldest base snapshot to keep. A base snapshot that includes an entry that was later skipped is
-    // unusable, so the previous one must be kept.
+    // Finds the oldest base snapshot to keep. If a skip command's index is unknown, the first snapshot after the
+    // skipped entry may be unusable, so the previous one must be kept.
     private static ArchivedBase? FindFirst(GroupHistory history, DateTimeOffset since, LogIndex through)
     {
         ArchivedBase? first = null;
         LogIndex before = default;
         foreach (ArchivedBase each in history.Bases.Where(each => each.Name.Time <= since && each.Last <= through))
         {
-            if (!history.Skips.Any(skip => skip.Index > before && skip.Index <= each.Last))
+            if (!history.SkipsWithoutCommand.Any(skipped => skipped > before && skipped <= each.Last))
             {
                 first = each;
             }

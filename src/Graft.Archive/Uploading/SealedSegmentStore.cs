@@ -38,7 +38,7 @@ internal static class SealedSegmentStore
     }
 
     /// <summary>
-    /// Writes a skip marker for each skip instruction among these entries. Must be called before the entries are
+    /// Writes both skip markers for each skip instruction among these entries. Must be called before the entries are
     /// uploaded, so that a reader that finds the entries also finds the markers.
     /// </summary>
     internal static async Task WriteSkipsAsync(
@@ -55,6 +55,15 @@ internal static class SealedSegmentStore
             {
                 var name = new SkipName(archive.Cluster, group, epoch, skipped);
                 await SkipMark.WriteAsync(archive.Store, name, archive.Keys, cancellation);
+                await SkipMark.WriteAsync(
+                    archive.Store,
+                    name with
+                    {
+                        Command = entry.Id.Index,
+                    },
+                    archive.Keys,
+                    cancellation
+                );
             }
         }
     }

@@ -49,6 +49,27 @@ public sealed class RetentionTests
     }
 
     [Theory]
+    [InlineData(150, 200, 200)]
+    [InlineData(200, 201, 100)]
+    [InlineData(201, 202, 200)]
+    [InlineData(50, 250, 0)]
+    public void Retention_and_restores_avoid_the_bases_between_a_skipped_entry_and_its_command(
+        ulong entry,
+        ulong command,
+        ulong usable
+    )
+    {
+        var skip = new SkipName(Sample.Cluster, Sample.Group, Sample.Epoch, new LogIndex(entry));
+        GroupHistory history = History([skip, skip with { Command = new LogIndex(command) }]);
+
+        IReadOnlyList<string> old = Retention.FindOld([history], Sample.Epoch, Sample.Noon.AddDays(10));
+
+        GroupHistory kept = old.Aggregate(history, static (rest, name) => rest.Without(name));
+        Assert.Equal(usable, history.PlanTo(new LogIndex(299)).Plan!.Base?.Last.Value ?? 0);
+        Assert.Equal(new IndexRange(new(Math.Max(1, usable)), new(300)), Assert.Single(kept.Restorable));
+    }
+
+    [Theory]
     [InlineData(0, 0)]
     [InlineData(365, 0)]
     [InlineData(365, 365)]

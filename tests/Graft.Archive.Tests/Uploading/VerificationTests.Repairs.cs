@@ -143,7 +143,9 @@ public sealed partial class VerificationTests
             cluster.Write();
             cluster.SkipLast();
             await world.DelayAsync(Seconds(10));
-            string marker = Assert.Single(NamesOf<SkipName>(_store));
+            string marker = Assert.Single(NamesOf<SkipName>(_store), static name =>
+                ObjectName.Parse(name) is SkipName { Command: null }
+            );
 
             _store.Before = (call, _) => FailIf(!canDelete && call == "delete", ArchiveError.Refused);
             ObjectDamages[damage](_store, marker);
@@ -156,6 +158,36 @@ public sealed partial class VerificationTests
                 SkipName[] names = [(SkipName)ObjectName.Parse(marker)!];
                 Assert.Single(await SkipMark.ReadAsync(_store, names, ArchiveKeys.None, Sample.Token));
             }
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_snapshot_with_an_entry_that_was_skipped_later_is_replaced(bool lacksCommandMarker) =>
+        Play(async world =>
+        {
+            await using ArchivedCluster cluster = await StartWithFullChainAsync(world);
+            List<string> older = NamesOf<BasePartName>(_store);
+            cluster.Write();
+            await cluster[cluster.Leader].Archiver.SendBaseAsync(cluster[cluster.Leader].Group, Sample.Token);
+            _store.Drops = name => lacksCommandMarker && ObjectName.Parse(name) is SkipName { Command: not null };
+            cluster.SkipLast();
+            await world.DelayAsync(Seconds(5));
+            _store.Drops = static _ => false;
+
+            older.ForEach(name => _store.Objects.Remove(name));
+            bool hasAlerted = false;
+            for (int second = 0; second < 150; second++)
+            {
+                await world.DelayAsync(Seconds(1));
+                hasAlerted |= second < 60 && cluster.Troubles.Any();
+            }
+
+            Assert.True(hasAlerted);
+            await ExpectVerifiedAsync(cluster);
+            Assert.Contains(NamesOf<BasePartName>(_store), name =>
+                ((BasePartName)ObjectName.Parse(name)!).Base.Last.Index == cluster.Last
+            );
         });
 
     [Fact]
