@@ -19,6 +19,37 @@ internal static class DatabaseUpload
     {
         using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellation));
         using HttpResponseMessage response = await SendAsync(run, http, path, cancellation);
+        return await ReadIndexAsync(http, response, description, cancellation);
+    }
+
+    /// <summary>Runs a short script in one transaction. Unlike an upload, this takes only one log entry.</summary>
+    /// <returns>The log index of the script, or 0 if the node reports none.</returns>
+    /// <exception cref="FailureException">The cluster rejected the script, or the outcome is unknown.</exception>
+    internal static async Task<ulong> ExecuteAsync(
+        NodeHttp http,
+        string sql,
+        string description,
+        CancellationToken cancellation
+    )
+    {
+        using var content = new StringContent(sql);
+        using HttpResponseMessage response = await http.SendAsync(
+            HttpMethod.Post,
+            "db/execute?transaction",
+            content,
+            cancellation,
+            takesRefusal: true
+        );
+        return await ReadIndexAsync(http, response, description, cancellation);
+    }
+
+    private static async Task<ulong> ReadIndexAsync(
+        NodeHttp http,
+        HttpResponseMessage response,
+        string description,
+        CancellationToken cancellation
+    )
+    {
         string body;
         try
         {

@@ -75,6 +75,8 @@ internal static partial class ArchiveUndo
             // Replay the backlog first, so that the copy of the current database is still fresh when the script runs.
             await CatchUpAsync(waits: false);
 
+            await using var bookkeeping = new UndoBookkeeping(run, http, entryIndex);
+            bool isSameCluster = source.Cluster == connection.Client.Cluster;
             string sql = scratch.PathOf("rows.sql");
             var request = new UndoRequest(
                 write.Index,
@@ -88,12 +90,13 @@ internal static partial class ArchiveUndo
                 Library = run.SqliteLibrary,
                 History = history,
                 IsArchiving = isArchiving,
+                Guard = bookkeeping.Guard,
             };
             string? confirmed = null;
             var rejected = new HashSet<string>(StringComparer.Ordinal);
             for (int attempt = 1; ; attempt++)
             {
-                await Backup.FetchAsync(
+                Backup copy = await Backup.FetchAsync(
                     run,
                     connection,
                     request.Current,
@@ -103,7 +106,10 @@ internal static partial class ArchiveUndo
                 );
                 await CatchUpAsync(waits: isArchiving);
                 bool isCheckable = isArchiving && history.IsComplete;
-                bool wasLoaded = history.IsLoaded;
+                ulong lastLoad = history.LastLoad;
+
+                // The plan states an assumption instead if the archive is known to lack entries.
+                request = request with { IsCheckedAfterwards = isSameCluster && (isCheckable || !isArchiving) };
                 history.IsCurrent &= attempt <= AttemptsWithProofMax;
                 UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
@@ -124,9 +130,28 @@ internal static partial class ArchiveUndo
                 {
                     // The prompt may have been open for a long time.
                     await CatchUpAsync(waits: false);
-                    if (history.IsLoaded != wasLoaded || plan.FindRewritten(history).Count > 0)
+                    if (history.LastLoad != lastLoad || plan.FindRewritten(history).Count > 0)
                     {
                         run.Inform("a client has written rows of the plan; planning it again");
+                        continue;
+                    }
+                }
+
+                if (!plan.IsGuarded)
+                {
+                    // The script detects a restore after the guard. The log must rule out one before the guard, or
+                    // else the next plan starts from a copy that contains the guard.
+                    ulong guard = await bookkeeping.CreateGuardAsync(cancellation);
+                    if (
+                        guard == 0
+                        || (
+                            (await log.FindLastWriteAsync(guard - 1, cancellation)).Value > copy.Index
+                            && !(isSameCluster && await ReplayUntilScriptAsync(guard) && history.LastLoad == lastLoad)
+                        )
+                    )
+                    {
+                        ThrowIfLast(attempt);
+                        run.Inform("the archive doesn't rule out a restore since the plan; planning it again");
                         continue;
                     }
                 }
@@ -135,6 +160,7 @@ internal static partial class ArchiveUndo
                 try
                 {
                     index = await DatabaseUpload.SendAsync(run, connection, sql, "the rows", cancellation);
+                    bookkeeping.MayHaveGuard = false;
                 }
                 catch (FailureException exception)
                     when (attempt < AttemptsMax
@@ -156,9 +182,9 @@ internal static partial class ArchiveUndo
                     await ReadOutcomeAsync(run, connection, plan, index, cancellation)
                 );
 
-                // A rowid is also in use if a restore has brought the row back since the plan.
+                // The guard is also in a database that was restored to a point after the guard's creation.
                 bool hasRenumbered = plan.Tables.Any(static table => table.NewRowIds.Count > 0);
-                if ((plan.Reverted.Count > 0 || hasRenumbered) && source.Cluster == connection.Client.Cluster)
+                if ((plan.Reverted.Count > 0 || hasRenumbered) && isSameCluster)
                 {
                     bool isChecked = index > 0 && await ReplayUntilScriptAsync(index);
                     outcome.AddRange(await CorrectAsync(run, connection, request, plan, sql, cancellation));
@@ -167,9 +193,14 @@ internal static partial class ArchiveUndo
                         plan.RecordUnchecked();
                     }
 
-                    if (history.IsLoaded != wasLoaded)
+                    if (history.LastLoad != lastLoad)
                     {
                         plan.RecordReplacement();
+                    }
+
+                    if (plan.Reverted.Count > 0 && isChecked && !plan.HasFailedCheck)
+                    {
+                        await bookkeeping.MarkCheckedAsync(plan);
                     }
                 }
 
@@ -212,6 +243,20 @@ internal static partial class ArchiveUndo
                 progress.Clear();
             }
         });
+    }
+
+    private static void ThrowIfLast(int attempt)
+    {
+        if (attempt >= AttemptsMax)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "the database keeps changing in ways that conflict with the undo")
+                {
+                    Outcome = Outcome.NotApplied,
+                    Hints = ["wait until any restore or other undo of this write has ended, then try again"],
+                }
+            );
+        }
     }
 
     private static int ExitCodeOf(UndoPlan plan, OpenArchive archive, LogIndex entryIndex) =>
@@ -284,7 +329,7 @@ internal static partial class ArchiveUndo
                 )
                 {
                     Facts = [error],
-                    Hints = ["repeat the command with --dry-run to list any skipped rows"],
+                    Hints = ["repeat the command to check the undo, and to list any skipped rows"],
                 }
             );
     }

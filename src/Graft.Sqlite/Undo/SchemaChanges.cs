@@ -167,6 +167,7 @@ internal sealed class SchemaChanges(UndoDatabase database)
         string query =
             $"SELECT type, name, tbl_name, sql FROM {Before}.sqlite_master WHERE type<>'table' AND sql NOT NULL AND "
             + $"{OfUser} AND sql NOT IN (SELECT sql FROM {After}.sqlite_master WHERE sql NOT NULL) "
+            + $"AND name NOT GLOB '{UndoGuard.Prefix}*' "
             + "AND sql NOT IN (SELECT sql FROM main.sqlite_master WHERE sql NOT NULL)";
         foreach (string[] found in database.Texts(query))
         {

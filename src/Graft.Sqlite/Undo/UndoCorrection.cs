@@ -39,6 +39,9 @@ internal static class UndoCorrection
         (UndoJournal journal, TriggerSuspension triggers) = (new(database, request), new(database));
         var corrected = new Dictionary<RevertedRow, string>();
         Write(new SchemaChanges(database).Guard);
+
+        // A restore can bring back the old values too, and the write must then stay undone.
+        Run(journal.RequireRun);
         foreach (
             IGrouping<string, RevertedRow> ofTable in rows.Where(static row => !row.IsRequired)
                 .GroupBy(static row => row.Table, StringComparer.Ordinal)

@@ -8,7 +8,8 @@ namespace Graft.Sqlite;
 /// A restored row that was changed afterwards looks like a later row with a reused rowid, so only a record can keep a
 /// second undo from duplicating it. Each run has one row with an empty table name, and one for each row that it
 /// renumbered or skipped. The script also looks up new rowids here, because they are assigned when it runs. A row in
-/// which <c>saved</c> is NULL holds the lowest rowid that a run inserted into a table.
+/// which <c>saved</c> is NULL holds the lowest rowid that a run inserted into a table. In the row of a run,
+/// <c>new_rowid</c> is the last entry that the plan took into account, until the later entries have been checked.
 /// </remarks>
 internal sealed class UndoJournal
 {
@@ -61,11 +62,24 @@ internal sealed class UndoJournal
         {
             _run = Math.Max(_run, IntegerOf(row[4]).GetValueOrDefault() + 1);
             _earlier[(row[0], row[1])] = (IntegerOf(row[2]), row[3] == "1");
+            if (row[0].Length == 0 && IntegerOf(row[2]) is { } planned)
+            {
+                UncheckedAfter = Math.Min(UncheckedAfter ?? ulong.MaxValue, (ulong)planned);
+            }
         }
     }
 
     /// <summary>The number of undos, of any write, that were committed after this write.</summary>
     internal int RunsSinceWrite { get; }
+
+    /// <summary>
+    /// The entry after which an earlier run for this write may have missed a client's write; null if all runs have
+    /// passed their check.
+    /// </summary>
+    internal ulong? UncheckedAfter { get; }
+
+    /// <summary>A statement that fails if the database has no record of an undo of this write.</summary>
+    internal string RequireRun => Require($"EXISTS (SELECT 1 FROM {Table} WHERE entry={_write} AND table_name='')");
 
     /// <summary>A condition for the journal rows of this run.</summary>
     internal string OfRun => $"entry={_write} AND run={Literal(_run)}";
@@ -76,6 +90,11 @@ internal sealed class UndoJournal
         + "new_rowid INTEGER, reason TEXT, saved INTEGER, PRIMARY KEY (entry, table_name, row_key)) WITHOUT ROWID;\n"
         + Require($"(SELECT count(*) FROM {Table} WHERE table_name='')={Literal(_runsOfAllWrites)}")
         + $"INSERT INTO {Table} VALUES({_write},'','run {Literal(_run)}',{Literal(_run)},NULL,NULL,NULL);\n";
+
+    /// <summary>Sets the value that <see cref="UncheckedAfter"/> takes from a run.</summary>
+    internal static string MarkUnchecked(string run, ulong? after) =>
+        $"UPDATE {Table} SET new_rowid={(after is { } entry ? Literal((long)entry) : "NULL")} "
+        + $"WHERE {run} AND table_name='';\n";
 
     internal static string OutcomeQuery(string run, string[]? last) =>
         $"SELECT table_name,row_key,new_rowid,reason FROM {Table} WHERE {run} AND saved=0 AND "

@@ -19,6 +19,15 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
     /// <summary>The last log entry that the plan takes into account.</summary>
     internal ulong LastEntry { get; init; }
 
+    /// <summary>Whether the plan was made from a database that contains the <see cref="UndoRequest.Guard"/>.</summary>
+    internal bool IsGuarded { get; init; }
+
+    /// <summary>Whether a check after the script has failed, or has found a write that remains reverted.</summary>
+    internal bool HasFailedCheck { get; private set; }
+
+    /// <summary>The statement that records that no client's write remains reverted by the script.</summary>
+    internal string MarkChecked => UndoJournal.MarkUnchecked(journal, after: null);
+
     /// <summary>Whether there is a script to run.</summary>
     internal bool HasChanges => hasChanges;
 
@@ -73,6 +82,7 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
 
             if (rows.Where(row => !corrected.ContainsKey(row)).Select(static row => row.Name).ToList() is [_, ..] lost)
             {
+                HasFailedCheck = true;
                 table.Omit(
                     "these rows were reverted although a client may have written them during the undo, so check "
                         + $"them: {string.Join("; ", lost)}"
@@ -86,6 +96,7 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
     /// <summary>Records that some entries between the plan and the script could not be replayed.</summary>
     internal void RecordUnchecked()
     {
+        HasFailedCheck = true;
         foreach (UndoTablePlan table in tables.Where(static table => table.Updated > 0))
         {
             table.Omit(
@@ -98,6 +109,7 @@ internal sealed class UndoPlan(IReadOnlyList<UndoTablePlan> tables, string journ
     /// <summary>Records that the database was replaced between the plan and the script.</summary>
     internal void RecordReplacement()
     {
+        HasFailedCheck = true;
         foreach (UndoTablePlan table in tables.Where(static table => table.Inserted + table.Updated > 0))
         {
             table.Omit(

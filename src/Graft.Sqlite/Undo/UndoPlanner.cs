@@ -15,7 +15,8 @@ namespace Graft.Sqlite;
 /// new one, and an update of a row that has been written is skipped. <see cref="UndoJournal"/> records both.
 /// </para>
 /// <para>
-/// SQL can't detect a concurrent write that stores the same values again. See <see cref="UndoCorrection"/>.
+/// SQL can't detect a concurrent write that stores the same values again, or a restore of the database. See
+/// <see cref="UndoCorrection"/> and <see cref="UndoGuard"/>.
 /// </para>
 /// </remarks>
 internal sealed class UndoPlanner
@@ -35,7 +36,7 @@ internal sealed class UndoPlanner
     private readonly List<ComparedTable> _tables;
     private readonly RowOwnership _ownership;
     private readonly WriteHistory _history;
-    private readonly bool _isArchiving;
+    private readonly UndoRequest _request;
     private long _scriptBytes;
 
     private UndoPlanner(UndoDatabase database, UndoRequest request, List<DumpedTable> tables, Stream script)
@@ -43,7 +44,7 @@ internal sealed class UndoPlanner
         (_database, _script) = (database, script);
         (_schema, _journal, _triggers) = (new(database), new(database, request), new(database));
         tables.ForEach(_schema.RecreateIfDropped);
-        (_history, _isArchiving) = (request.History, request.IsArchiving);
+        (_history, _request) = (request.History, request);
         _tables = [.. tables.Select(table => new ComparedTable(database, table.Name, _history, _journal))];
         _ownership = new(database, _journal, _tables, request.EnforcesForeignKeys);
     }
@@ -102,6 +103,30 @@ internal sealed class UndoPlanner
 
     private static bool IsReverted(UndoRow row) => row is { Action: UndoAction.Restore, IsDeleted: false };
 
+    private bool IsUnchecked(UndoRow row) =>
+        _journal.UncheckedAfter is not null && row is { Action: UndoAction.RestoredEarlier, IsDeleted: false };
+
+    // Makes up for the check that an earlier run didn't pass. The journal doesn't show which entry was the script of
+    // that run, so the writes after the script count too.
+    private void CheckEarlierRuns(ComparedTable table)
+    {
+        RevertedRow[] rows = [.. table.Rows.Values.Where(IsUnchecked).Select(table.Evidence.Track)];
+        if (Array.FindAll(rows, row => row.MayBeWrittenAfter(_journal.UncheckedAfter ?? 0, _history)) is [_, ..] lost)
+        {
+            table.Plan.Omit(
+                "an earlier undo reverted these rows although a client may have written them during that undo, so "
+                    + $"check them: {string.Join("; ", lost.Select(static row => row.Name))}"
+            );
+        }
+        else if (rows.Length > 0 && (_history.IsLoaded || (_request.IsArchiving && !_history.IsComplete)))
+        {
+            table.Plan.Omit(
+                "the writes during an earlier undo can't be checked in the archive, so a write that stored the same "
+                    + "values again may have been reverted"
+            );
+        }
+    }
+
     private UndoPlan Plan(List<DumpedTable> virtualTables, int rowsMax)
     {
         int rowsLeft = rowsMax;
@@ -132,11 +157,13 @@ internal sealed class UndoPlanner
         bool hasChanges = WriteScript();
         _script.Flush();
         _tables.ForEach(Summarize);
+        _tables.ForEach(CheckEarlierRuns);
         var plan = new UndoPlan(ReportLosses(virtualTables), _journal.OfRun, hasChanges)
         {
             Assumptions = [.. ListAssumptions().Select(RawText.Readable)],
             Reverted = [.. Rows.Where(IsReverted).Select(static row => row.Table.Evidence.Track(row))],
             LastEntry = _history.LastEntry,
+            IsGuarded = _request.Guard is { } guard && _database.IsTrue(guard.Exists),
         };
         var outcome = new List<string[]>();
         for (int count = -1; hasChanges && count < outcome.Count; )
@@ -158,7 +185,7 @@ internal sealed class UndoPlanner
                 + "are not in the archive, can't be replayed, or keep conflicting with the undo";
         }
 
-        if (!(_isArchiving && _history.IsComplete) && Rows.Any(IsReverted))
+        if (!(_request.IsArchiving && _history.IsComplete) && Rows.Any(row => IsReverted(row) || IsUnchecked(row)))
         {
             yield return "no write that the archive lacks stores the same values again in a reverted row";
         }
@@ -195,9 +222,15 @@ internal sealed class UndoPlanner
             }
 
             ComparedTable[] written = [.. _tables.Where(static table => table.Restored.Any())];
-            Write($"PRAGMA defer_foreign_keys=ON;\n{_schema.Guard}{string.Concat(_schema.Creation)}");
+            Write($"PRAGMA defer_foreign_keys=ON;\n{_request.Guard?.Consume}");
+            Write(_schema.Guard + string.Concat(_schema.Creation));
             WritePreconditions(rows);
             Run(_journal.Begin);
+            if (_request.IsCheckedAfterwards && rows.Exists(IsReverted))
+            {
+                Run(UndoJournal.MarkUnchecked(_journal.OfRun, _history.LastEntry));
+            }
+
             _tables.ForEach(ForgetSavedRows);
             Array.ForEach(written, Renumber);
             Array.ForEach(written, table => Run(_journal.RecordInserts(table)));

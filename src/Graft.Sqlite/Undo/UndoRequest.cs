@@ -33,6 +33,15 @@ internal sealed record UndoRequest(
     /// <summary>Whether the writes after the plan will reach the archive, so that they can be checked too.</summary>
     internal bool IsArchiving { get; init; } = true;
 
+    /// <summary>The view without which the script fails; null for a script that doesn't check for a restore.</summary>
+    internal UndoGuard? Guard { get; init; }
+
+    /// <summary>
+    /// Whether the caller checks the writes between the plan and the script afterwards. A run that reverts rows then
+    /// counts as unchecked until <see cref="UndoPlan.MarkChecked"/> has run.
+    /// </summary>
+    internal bool IsCheckedAfterwards { get; init; }
+
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
 }

@@ -36,7 +36,10 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
     internal string? Unobserved { get; private set; }
 
     /// <summary>Whether the write or a later entry replaced the whole database.</summary>
-    internal bool IsLoaded { get; private set; }
+    internal bool IsLoaded => LastLoad > 0;
+
+    /// <summary>The last such entry, or zero if there is none.</summary>
+    internal ulong LastLoad { get; private set; }
 
     /// <summary>Whether <c>VACUUM</c> has run, which may change rowids that aren't an INTEGER PRIMARY KEY.</summary>
     internal bool IsVacuumed { get; private set; }
@@ -141,7 +144,7 @@ internal sealed class WriteHistory(LogIndex write) : IWriterObserver
         }
     }
 
-    public void Loaded() => IsLoaded |= _current is not null;
+    public void Loaded() => LastLoad = _current is null ? LastLoad : Math.Max(LastLoad, _entry.Value);
 
     public void Vacuumed() => IsVacuumed |= _current is not null;
 

@@ -327,7 +327,78 @@ public sealed class ArchiveUndoEvidenceTests
 
         Assert.True(code == 11, output.ToString());
         Assert.Contains("the database was replaced", output.ToString(), StringComparison.Ordinal);
-        Assert.Equal(isPrompted ? "2" : "4", await server.ReadAsync("SELECT count(*) FROM o"));
+        Assert.Equal("2", await server.ReadAsync("SELECT count(*) FROM o"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_restore_that_the_archive_does_not_show_causes_no_duplicates(int restoresAtPlan)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+        await new TestTerminal().ExpectAsync(0, "backup", server.PathOf("copy.db"), "-c", server.Peer);
+        ulong mistake = await server.WriteAsync("DELETE FROM o");
+        await server.SealAsync();
+        string[] restore = ["restore", server.PathOf("copy.db"), "--safety-copy", server.PathOf("safety.db")];
+        int plans = 0;
+
+        // A write that isn't archived causes a second plan, after which only the script can notice a restore.
+        using var output = new LineWatcher(line =>
+            !line.Contains("will be restored", StringComparison.Ordinal) ? Task.CompletedTask
+            : ++plans == restoresAtPlan ? new TestTerminal().ExpectAsync(0, [.. restore, "--yes", "-c", server.Peer])
+            : server.WriteAsync("UPDATE k SET v = v + 1")
+        );
+        int code = await UndoAsync(server, mistake, output);
+
+        Assert.True(code == 11, output.ToString());
+        Assert.Equal(restoresAtPlan, plans);
+        Assert.Equal("1,a 2,b", await server.ReadAsync("SELECT * FROM o ORDER BY 1"));
+        Assert.Equal("", await server.ReadAsync("SELECT name FROM sqlite_master WHERE type = 'view'"));
+    }
+
+    [Theory]
+    [InlineData("UPDATE u SET kind = 1 WHERE id = 2", 11)]
+    [InlineData("UPDATE k SET v = 1", 0)]
+    public async Task A_second_run_makes_the_check_that_the_first_one_could_not(string concurrent, int exitCode)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+        ulong mistake = await server.WriteAsync("UPDATE u SET kind = 1");
+        await server.SealAsync();
+        using var output = new LineWatcher(line =>
+            line.Contains("will be reverted", StringComparison.Ordinal)
+                ? server.WriteAsync(concurrent)
+                : Task.CompletedTask
+        );
+        await UndoAsync(server, mistake, output);
+        await server.SealAsync();
+
+        string plan = await UndoAsync(server, mistake, exitCode);
+
+        Assert.Equal(exitCode != 0, plan.Contains("so check them: id=2", StringComparison.Ordinal));
+        Assert.DoesNotContain("id=1", plan, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_write_after_a_checked_undo_does_not_fail_a_second_run()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync(isArchiving: true);
+        await server.WriteAsync(Schema);
+        ulong mistake = await server.WriteAsync("UPDATE u SET kind = 1");
+        string[] find = ["archive", "find", server.Archive, "UPDATE u"];
+        for (var found = new TestTerminal(); !found.Out.Contains("kind = 1", StringComparison.Ordinal); )
+        {
+            await GraftProgram.RunAsync(find, found.Terminal);
+        }
+
+        await UndoAsync(server, mistake, 0);
+        await server.WriteAsync("UPDATE u SET kind = 1 WHERE id = 2");
+
+        string plan = await UndoAsync(server, mistake, 0);
+
+        Assert.Contains("2 rows already restored", plan, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -345,13 +416,7 @@ public sealed class ArchiveUndoEvidenceTests
             : line.Contains("planning it again", StringComparison.Ordinal) ? server.SealAsync()
             : Task.CompletedTask
         );
-        int code = await GraftProgram.RunAsync(
-            ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer, "--yes"],
-            new TestTerminal().Terminal with
-            {
-                Error = output,
-            }
-        );
+        int code = await UndoAsync(server, mistake, output);
 
         Assert.True(code == 11, output.ToString());
         Assert.Contains("2 deleted rows will be restored", output.ToString(), StringComparison.Ordinal);
@@ -365,6 +430,15 @@ public sealed class ArchiveUndoEvidenceTests
         TestTerminal terminal = await new TestTerminal().ExpectAsync(exitCode, undo);
         return terminal.Talk + terminal.Out;
     }
+
+    private static async Task<int> UndoAsync(ArchivedServer server, ulong entry, LineWatcher output) =>
+        await GraftProgram.RunAsync(
+            ["archive", "undo", server.Archive, $"{entry}", "-c", server.Peer, "--yes"],
+            new TestTerminal().Terminal with
+            {
+                Error = output,
+            }
+        );
 
     private sealed class LineWatcher(Func<string, Task> onLine)
         : StringWriter(System.Globalization.CultureInfo.InvariantCulture)
