@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Graft.Pages;
 
 /// <summary>Applies the pieces that a <see cref="DeltaEncoder"/> has produced. The input is untrusted.</summary>
@@ -33,22 +35,13 @@ internal static class DeltaDecoder
             );
         }
 
-        Validate(new RangeReader(piece, header));
+        bool hasCopies = Validate(new RangeReader(piece, header));
         if (file.PageCount != header.PageCount)
         {
             file.SetPageCount(header.PageCount);
         }
 
-        var reader = new RangeReader(piece, header);
-        while (reader.TryReadPage(out uint page))
-        {
-            Span<byte> contents = file.Modify(page);
-            while (reader.TryReadRange(out int offset, out ReadOnlySpan<byte> bytes))
-            {
-                bytes.CopyTo(contents[offset..]);
-            }
-        }
-
+        WriteRanges(new RangeReader(piece, header), file, hasCopies);
         if (header.IsFinal && file.Checksum is var checksum && checksum != header.Checksum)
         {
             throw new DeltaException(
@@ -60,14 +53,38 @@ internal static class DeltaDecoder
         return header;
     }
 
-    private static void Validate(RangeReader reader)
+    // Reading a range checks its bounds. Returns whether any range is a copy.
+    private static bool Validate(RangeReader reader)
     {
+        bool hasCopies = false;
         while (reader.TryReadPage(out _))
         {
-            while (reader.TryReadRange(out _, out _))
+            while (reader.TryReadRange(out PageRange range))
             {
-                // Reading a range checks its bounds.
+                hasCopies |= range.IsCopy;
             }
         }
+
+        return hasCopies;
+    }
+
+    private static void WriteRanges(RangeReader reader, IPageFile file, bool hasCopies)
+    {
+        byte[] previous = ArrayPool<byte>.Shared.Rent(hasCopies ? file.PageSize : 0);
+        while (reader.TryReadPage(out uint page))
+        {
+            Span<byte> contents = file.Modify(page);
+            if (hasCopies)
+            {
+                contents.CopyTo(previous);
+            }
+
+            while (reader.TryReadRange(out PageRange range))
+            {
+                range.WriteTo(contents, previous);
+            }
+        }
+
+        ArrayPool<byte>.Shared.Return(previous);
     }
 }

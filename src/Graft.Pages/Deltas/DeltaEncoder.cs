@@ -27,6 +27,7 @@ internal sealed class DeltaEncoder(int pageSize)
     // The next byte to compare. The page is zero after the last changed page.
     private uint _page;
     private int _offset;
+    private MoveFinder _moves;
 
     /// <summary>Whether the delta of the last successful <see cref="TryEncode"/> changes nothing.</summary>
     internal bool IsEmpty { get; private set; }
@@ -73,7 +74,8 @@ internal sealed class DeltaEncoder(int pageSize)
         ArgumentOutOfRangeException.ThrowIfLessThan(partBytes, PieceBytesMin);
 
         // Each range after a page's first follows at least eight unchanged bytes, which pay for its length and offset.
-        const int PartOverhead = DeltaHeader.PartBytes + (2 * RangeWriter.OverheadMax);
+        // A copy pays for its own header and for that of the next range.
+        const int PartOverhead = DeltaHeader.PartBytes + (3 * RangeWriter.OverheadMax);
         long ranges = _changedCount * (pageSize + RangeWriter.OverheadMax);
         return ranges + (((ranges / (partBytes - PartOverhead)) + 1) * PartOverhead);
     }
@@ -148,17 +150,35 @@ internal sealed class DeltaEncoder(int pageSize)
                 continue;
             }
 
-            ReadOnlySpan<byte> rest = _after.AsSpan(_offset);
-            int length = ChangedLength(_before.AsSpan(_offset), rest);
-            int written = writer.Write(_page, _offset, rest[..length]);
-            _offset += written;
-            if (written < length)
+            if (!TryWriteChange(ref writer, _offset + ChangedLength(_before.AsSpan(_offset), _after.AsSpan(_offset))))
             {
+                // The next piece finds the page partly changed, so its copies would read the wrong bytes.
+                _moves.EndPage();
                 break;
             }
         }
 
         return writer.Finish();
+    }
+
+    // Writes the changed bytes from the current offset up to the end. Returns false if the piece is full.
+    private bool TryWriteChange(ref RangeWriter writer, int end)
+    {
+        while (_offset < end)
+        {
+            ReadOnlySpan<byte> changed = _after.AsSpan(_offset..end);
+            (int newBytes, int source, int moved) = _moves.Find(_before, changed);
+            int written = newBytes == 0 ? 0 : writer.Write(_page, _offset, changed[..newBytes]);
+            _offset += written;
+            if (written < newBytes || (moved > 0 && !writer.TryWriteCopy(_page, _offset, moved, source)))
+            {
+                return false;
+            }
+
+            _offset += moved;
+        }
+
+        return true;
     }
 
     private void LoadNextPage(IPageChanges changes)
@@ -170,7 +190,9 @@ internal sealed class DeltaEncoder(int pageSize)
         }
 
         changes.Read(_page, _after);
-        if (_page <= changes.Before.PageCount)
+        bool hadContents = _page <= changes.Before.PageCount;
+        _moves.BeginPage(hadContents);
+        if (hadContents)
         {
             changes.Before.Read(_page, _before);
         }

@@ -31,26 +31,31 @@ internal ref struct RangeReader(ReadOnlySpan<byte> piece, DeltaHeader header)
     }
 
     /// <summary>Reads the next range of the current page.</summary>
-    internal bool TryReadRange(out int offset, out ReadOnlySpan<byte> bytes)
+    internal bool TryReadRange(out PageRange range)
     {
-        offset = 0;
-        bytes = default;
-        ulong length = ReadVarint();
-        if (length == 0)
+        range = default;
+        ulong tag = ReadVarint();
+        if (tag == 0)
         {
             return false;
         }
 
+        (ulong length, bool isCopy) = (tag >> 1, (tag & 1) == 1);
         ulong start = (ulong)_rangeEnd + ReadVarint();
-        if (start + length > (ulong)header.PageSize || length > (ulong)_rest.Length)
+        ulong source = isCopy ? ReadVarint() : 0;
+        ulong literalBytes = isCopy ? 0 : length;
+        if (
+            length == 0
+            || Math.Max(start, source) + length > (ulong)header.PageSize
+            || literalBytes > (ulong)_rest.Length
+        )
         {
             throw InvalidRange(start, length);
         }
 
-        offset = (int)start;
-        bytes = _rest[..(int)length];
-        _rest = _rest[bytes.Length..];
-        _rangeEnd = offset + bytes.Length;
+        range = new PageRange((int)start, (int)length, _rest[..(int)literalBytes], (int)source);
+        _rest = _rest[(int)literalBytes..];
+        _rangeEnd = (int)(start + length);
         return true;
     }
 
@@ -88,7 +93,7 @@ internal ref struct RangeReader(ReadOnlySpan<byte> piece, DeltaHeader header)
         new($"The delta's page {_page + distance} is repeated, or beyond the file's {header.PageCount} pages.");
 
     private readonly DeltaException InvalidRange(ulong start, ulong length) =>
-        new($"The delta's range of {length} bytes at offset {start} of page {_page} exceeds the page or the delta.");
+        new($"The delta's range of {length} bytes at offset {start} of page {_page} is out of bounds.");
 
     private readonly DeltaException InvalidNumber() =>
         new($"The delta has a truncated or overlong number near page {_page}.");

@@ -9,7 +9,9 @@ internal ref struct RangeWriter(Span<byte> body)
     /// The most that a range needs beyond its contents: the previous page's terminator, a page number, the range's
     /// length and offset, and this page's terminator.
     /// </summary>
-    internal const int OverheadMax = 1 + VarintBytesMax + 3 + 3 + 1;
+    internal const int OverheadMax = 1 + VarintBytesMax + (2 * OffsetBytesMax) + 1;
+
+    private const int OffsetBytesMax = 3;
 
     private readonly Span<byte> _body = body;
     private int _length;
@@ -26,19 +28,24 @@ internal ref struct RangeWriter(Span<byte> body)
             return 0;
         }
 
-        if (page != _page)
-        {
-            EndPage();
-            WriteVarint(page - _page);
-            (_page, _rangeEnd) = (page, 0);
-        }
-
-        WriteVarint((uint)count);
-        WriteVarint((uint)(offset - _rangeEnd));
+        BeginRange(page, offset, count, isCopy: false);
         bytes[..count].CopyTo(_body[_length..]);
         _length += count;
-        _rangeEnd = offset + count;
         return count;
+    }
+
+    /// <summary>Writes a range whose bytes the page had at another offset before this piece.</summary>
+    /// <returns>False if the piece is full.</returns>
+    internal bool TryWriteCopy(uint page, int offset, int length, int source)
+    {
+        if (_body.Length - _length < OverheadMax + OffsetBytesMax)
+        {
+            return false;
+        }
+
+        BeginRange(page, offset, length, isCopy: true);
+        WriteVarint((uint)source);
+        return true;
     }
 
     /// <summary>Completes the piece.</summary>
@@ -47,6 +54,20 @@ internal ref struct RangeWriter(Span<byte> body)
     {
         EndPage();
         return _length;
+    }
+
+    private void BeginRange(uint page, int offset, int length, bool isCopy)
+    {
+        if (page != _page)
+        {
+            EndPage();
+            WriteVarint(page - _page);
+            (_page, _rangeEnd) = (page, 0);
+        }
+
+        WriteVarint(((uint)length << 1) | (isCopy ? 1u : 0));
+        WriteVarint((uint)(offset - _rangeEnd));
+        _rangeEnd = offset + length;
     }
 
     private void EndPage()

@@ -21,7 +21,7 @@ public sealed class DeltaTests
         Assert.Equal("0209C8000000", Convert.ToHexString(piece[..6]));
         Assert.Equal(overlay.Checksum, System.Buffers.Binary.BinaryPrimitives.ReadUInt64LittleEndian(piece.AsSpan(6)));
         Assert.Equal(
-            "03" + "040AAA0000BB" + "019E02CC" + "00" + "C501" + "01FF03DD" + "00",
+            "03" + "080AAA0000BB" + "029E02CC" + "00" + "C501" + "02FF03DD" + "00",
             Convert.ToHexString(piece[14..])
         );
     }
@@ -43,6 +43,58 @@ public sealed class DeltaTests
             int pieceBytes = DeltaEncoder.PieceBytesMin + (int)random.NextBelow(4 * (ulong)pageSize);
 
             encoder.Encode(overlay, pieceBytes).ApplyTo(replica);
+
+            ArrayPageFile.AssertEqual(overlay, replica);
+        }
+    }
+
+    [Fact]
+    public void Bytes_that_moved_within_a_page_are_encoded_as_a_copy()
+    {
+        var file = new ArrayPageFile(512);
+        file.SetPageCount(1);
+        Span<byte> original = file.Modify(1);
+        for (int at = 0; at < 200; at++)
+        {
+            original[at] = (byte)(at + 1);
+        }
+
+        using PageOverlay overlay = OverlayOn(file.Copy());
+        Span<byte> page = overlay.Modify(1);
+        page[100..200].CopyTo(page[102..]);
+        (page[100], page[101]) = (0xFE, 0xFF);
+
+        List<byte[]> pieces = new DeltaEncoder(512).Encode(overlay, 1024);
+
+        Assert.Equal("01" + "0464FEFF" + "C9010064" + "00", Convert.ToHexString(Assert.Single(pieces)[14..]));
+        pieces.ApplyTo(file);
+        ArrayPageFile.AssertEqual(overlay, file);
+    }
+
+    [Fact]
+    public void Overlapping_moves_survive_being_cut_into_pieces_of_any_size()
+    {
+        var encoder = new DeltaEncoder(512);
+        for (int seed = 0; seed < TestTier.Size(300, 10_000); seed++)
+        {
+            var random = new SeededRandom((ulong)seed);
+            var replica = new ArrayPageFile(512);
+            replica.SetPageCount(2);
+            for (int at = 0; at < 1024; at++)
+            {
+                replica.Modify(1 + (uint)(at / 512))[at % 512] = (byte)random.NextBelow(seed % 2 == 0 ? 256UL : 2);
+            }
+
+            using PageOverlay overlay = OverlayOn(replica.Copy());
+            for (int move = 0; move < 20; move++)
+            {
+                Span<byte> page = overlay.Modify(1 + (uint)random.NextBelow(2));
+                page.Slice((int)random.NextBelow(400), (int)random.NextBelow(112))
+                    .CopyTo(page[(int)random.NextBelow(400)..]);
+                page[(int)random.NextBelow(512)] ^= 1;
+            }
+
+            encoder.Encode(overlay, DeltaEncoder.PieceBytesMin + (int)random.NextBelow(600)).ApplyTo(replica);
 
             ArrayPageFile.AssertEqual(overlay, replica);
         }
@@ -125,11 +177,14 @@ public sealed class DeltaTests
     [InlineData("0108 02000000")] // Invalid page size.
     [InlineData("010C 02000000")] // Another page size.
     [InlineData("0109 FFFFFFFF")] // Too many pages.
-    [InlineData("0109 02000000 01 0100AA 00 00 00")] // A repeated page.
-    [InlineData("0109 02000000 01 0100AA 00 02 00")] // A page beyond the end.
-    [InlineData("0109 02000000 01 0100AA 01FF03BB 00")] // A range beyond the page.
-    [InlineData("0109 02000000 01 0100AA 0500BB")] // A range beyond the piece.
-    [InlineData("0109 02000000 01 0100AA")] // No terminator.
+    [InlineData("0109 02000000 01 0200AA 00 00 00")] // A repeated page.
+    [InlineData("0109 02000000 01 0200AA 00 02 00")] // A page beyond the end.
+    [InlineData("0109 02000000 01 0200AA 02FF03BB 00")] // A range beyond the page.
+    [InlineData("0109 02000000 01 0200AA 0A00BB")] // A range beyond the piece.
+    [InlineData("0109 02000000 01 0200AA 0500FF03 00")] // A copy from beyond the page.
+    [InlineData("0109 02000000 01 0200AA 05FE0300 00")] // A copy to beyond the page.
+    [InlineData("0109 02000000 01 0200AA 010000 00")] // An empty copy.
+    [InlineData("0109 02000000 01 0200AA")] // No terminator.
     [InlineData("0109 02000000 01 FFFFFFFF7F FFFFFFFF7F")] // Huge numbers.
     [InlineData("0109 02000000 8180808080 00")] // An overlong number.
     public void A_malformed_piece_is_refused_and_changes_nothing(string hex)
