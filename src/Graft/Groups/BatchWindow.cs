@@ -21,7 +21,6 @@ internal sealed class BatchWindow(RaftCore core)
     private volatile bool _isBusy;
     private volatile bool _isCommitNear = true;
     private volatile bool _isExecutionEndingSoon;
-    private Instant _proposedAt;
 
     // Commit latency is measured for only one batch at a time, because under load the next batch is sent before the
     // previous commit is recorded.
@@ -29,8 +28,11 @@ internal sealed class BatchWindow(RaftCore core)
     private Instant _timedFrom;
     private TimeSpan _commitTime;
 
+    /// <summary>The time at which the last batch was proposed.</summary>
+    internal Instant ProposedAt { get; private set; }
+
     /// <summary>The time at which the next batch is sent regardless, or Never if no batch is in flight.</summary>
-    internal Instant OpensAt => _isBusy ? _proposedAt + MaxDelay : Instant.Never;
+    internal Instant OpensAt => _isBusy ? ProposedAt + MaxDelay : Instant.Never;
 
     /// <summary>Whether the next batch may be sent.</summary>
     internal bool IsOpen(Instant now)
@@ -52,8 +54,8 @@ internal sealed class BatchWindow(RaftCore core)
     internal bool IsCommitExpectedSoon => _isBusy && _isCommitNear;
 
     /// <summary>
-    /// Records whether the leader is executing commands, and will start a turn to collect them within about a
-    /// millisecond.
+    /// Records whether the leader is executing commands, and will start a turn to collect them within a few
+    /// milliseconds.
     /// </summary>
     internal void SetExecutionEndingSoon(bool isEndingSoon) => _isExecutionEndingSoon = isEndingSoon;
 
@@ -63,7 +65,7 @@ internal sealed class BatchWindow(RaftCore core)
     /// <summary>Records that a batch was proposed.</summary>
     internal void Begin(LogIndex last, Instant now)
     {
-        (_last, _proposedAt, _isBusy) = (last, now, true);
+        (_last, ProposedAt, _isBusy) = (last, now, true);
         if (_timed == LogIndex.Zero)
         {
             (_timed, _timedFrom) = (last, now);

@@ -22,6 +22,11 @@ internal sealed class EffectsPipeline
     // How long a finished execution waits for later ones, so that they share a turn and a batch.
     private static readonly TimeSpan CollectDelay = TimeSpan.FromMilliseconds(1);
 
+    // With this many jobs waiting for the executor, batches are sent only once per interval. A batch costs the cluster
+    // about as much as twenty executions, and the writes wait longer than the interval in any case.
+    private const int BacklogJobs = 128;
+    private static readonly TimeSpan BacklogInterval = TimeSpan.FromMilliseconds(4);
+
     // The queue is stalled once its oldest write has waited this long.
     private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(1);
 
@@ -218,6 +223,9 @@ internal sealed class EffectsPipeline
             _executor.Runner?.RequestReport();
         }
 
+        Instant batchAt = _window.ProposedAt + BacklogInterval;
+        bool isDeferred = now < batchAt && _executor.Runner is { IsBusy: true, JobsQueued: >= BacklogJobs };
+
         // Repeat, because appending a write can unblock a waiting one.
         int before;
         do
@@ -230,7 +238,7 @@ internal sealed class EffectsPipeline
             _dispatcher.Dispatch(now);
             _executor.Runner?.Run();
             before = _queue.Count;
-            if (mayAppend && !TryAppendFinished(now))
+            if (mayAppend && !isDeferred && !TryAppendFinished(now))
             {
                 Reset(now);
             }
@@ -239,7 +247,7 @@ internal sealed class EffectsPipeline
         // Taking parts lets the runner read more.
         _executor.Runner?.Run();
         _hasWorkForNextTurn |= !mayAppend && _queue.DispatchedCount > 0;
-        ScheduleCollection(now);
+        ScheduleCollection(now, isDeferred ? batchAt : null);
         PendingWrite[] returned = HasSwitchFailed ? Deactivate() : [];
         Publish();
         return returned;
@@ -294,9 +302,13 @@ internal sealed class EffectsPipeline
     // A busy runner reports when it runs out of jobs. If that takes too long, we collect the finished jobs ourselves.
     // Either way a turn follows soon, so new writes need not start one. A lone job is reported when it ends, and a
     // deadline for it would only wake the timer's thread twice.
-    private void ScheduleCollection(Instant now)
+    private void ScheduleCollection(Instant now, Instant? deferredTo)
     {
-        if (_queue.DispatchedCount < 2 || _executor.Runner is not { IsBusy: true } runner)
+        if (deferredTo is { } batchAt && _phase == Phase.Running)
+        {
+            _collectAt = batchAt;
+        }
+        else if (_queue.DispatchedCount < 2 || _executor.Runner is not { IsBusy: true } runner)
         {
             _collectAt = Instant.Never;
         }

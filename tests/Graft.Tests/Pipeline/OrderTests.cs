@@ -113,6 +113,19 @@ public sealed class OrderTests
         });
 
     [Fact]
+    public void Batches_are_larger_while_many_writes_wait_for_the_executor() =>
+        ToyCluster.Play(async cluster =>
+        {
+            List<LogIndex> commits = [];
+            cluster["a"].OnApply = _ => commits.Add(cluster.Actor().View.Commit);
+
+            await ContextTasks.WhenAllAsync(Enumerable.Range(0, 300).Select(_ => cluster.WriteAsync("slow 1")));
+
+            (int withBacklog, int without) = (commits[..100].Distinct().Count(), commits[^100..].Distinct().Count());
+            Assert.InRange(withBacklog, 10, without * 2 / 3);
+        });
+
+    [Fact]
     public void A_lone_write_sets_no_timer_to_collect_its_result() =>
         ToyCluster.Play(async cluster =>
         {
