@@ -11,6 +11,15 @@ public sealed class ConfigTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
+    [InlineData("true True TRUE yes Yes YES y Y on On ON", "1")]
+    [InlineData("false False FALSE no No NO n N off Off OFF", "0")]
+    public void Every_YAML_boolean_is_accepted(string words, string expected) =>
+        Assert.All(words.Split(' '), word =>
+            Assert.Equal(expected, ConfigFile.Parse($"tls: {word}", "f.yml").Values["tls"].Value)
+        );
+
+    [Theory]
+    [InlineData("tls:", "f.yml:1: tls: expected true or false, found ''")]
     [InlineData("timeot: 5s", "unknown setting 'timeot'", "did you mean: timeout")]
     [InlineData("election_timeout: 5s", "unknown setting 'election_timeout'", "did you mean: election-timeout")]
     [InlineData("\n\ntls: maybe", "f.yml:3: tls: expected true or false, found 'maybe'")]

@@ -170,12 +170,9 @@ internal sealed class ConfigFile
         string text = TextOf(value, name);
         if (setting.IsSwitch)
         {
-            text = text switch
-            {
-                "true" => "1",
-                "false" => "0",
-                _ => throw Invalid(value, $"{name}: expected true or false, found '{text}'"),
-            };
+            text = string.IsNullOrWhiteSpace(text)
+                ? throw Invalid(value, $"{name}: expected true or false, found ''")
+                : SwitchText.Read(text, $"{Location(value)}: {name}");
         }
 
         if (!into.TryAdd(name, new FoundSetting(text, Location(key))))

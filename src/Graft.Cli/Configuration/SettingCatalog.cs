@@ -340,6 +340,16 @@ internal static class SettingCatalog
         Use = SettingUse.Nodes,
     };
 
+    internal static readonly Setting AllowOrigin = new(
+        "allow-origin",
+        "GRAFT_ALLOW_ORIGIN",
+        "--allow-origin",
+        "Comma-separated origins whose web pages may call the node (CORS), such as https://app.example, or * for any"
+    )
+    {
+        Use = SettingUse.Nodes,
+    };
+
     internal static readonly Setting TrustProxy = new(
         "trust-proxy",
         "GRAFT_TRUST_PROXY",
@@ -482,6 +492,7 @@ internal static class SettingCatalog
         ElectionTimeout,
         AllowAnonymous,
         AllowHost,
+        AllowOrigin,
         RequireCertificate,
         AllowPlain,
         Page,

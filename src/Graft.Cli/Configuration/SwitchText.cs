@@ -1,14 +1,14 @@
 namespace Graft.Cli;
 
-/// <summary>Parses Boolean values of environment variables.</summary>
+/// <summary>Parses Boolean settings: 1, 0 and the words of https://yaml.org/type/bool.html, in any case.</summary>
 internal static class SwitchText
 {
     /// <returns>Null if the value is not a recognized Boolean.</returns>
     internal static bool? TryRead(string? text) =>
         text?.Trim().ToUpperInvariant() switch
         {
-            "1" or "TRUE" or "YES" or "ON" => true,
-            null or "" or "0" or "FALSE" or "NO" or "OFF" => false,
+            "1" or "TRUE" or "YES" or "Y" or "ON" => true,
+            null or "" or "0" or "FALSE" or "NO" or "N" or "OFF" => false,
             _ => null,
         };
 

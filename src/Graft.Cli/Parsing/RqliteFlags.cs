@@ -31,7 +31,7 @@ internal static class RqliteFlags
         ["otlp-key"] = "none; no client certificate is sent to the collector",
         ["http-addr"] = "graft start HOST:PORT; clients and nodes share one address",
         ["http-adv-addr"] = "--advertise HOST:PORT",
-        ["http-allow-origin"] = "none on the command line; set ServerOptions.AllowedOrigins in code",
+        ["http-allow-origin"] = "--allow-origin URL",
         ["auth"] =
             "--secret-file FILE to require authentication, and graft user import FILE to create users "
             + "from an auth file",

@@ -117,11 +117,6 @@ internal static class StartVerb
         "effects"
     );
 
-    private static readonly Option<string[]> AllowHost = new("--allow-host")
-    {
-        Description = "Accept HTTP requests for this host name, or * for any. IP addresses are always accepted",
-        HelpName = "name",
-    };
     private static readonly Option<bool> RequireCert = new("--require-cert")
     {
         Description = "Require clients to present a certificate signed by --ca",
@@ -178,7 +173,8 @@ internal static class StartVerb
             Name,
             Advertise,
             AllowAnonymous,
-            AllowHost,
+            AllowFlags.Host,
+            AllowFlags.Origin,
             RequireCert,
             AllowPlain,
             Election,
@@ -200,7 +196,8 @@ internal static class StartVerb
                 Name,
                 Advertise,
                 AllowAnonymous,
-                AllowHost,
+                AllowFlags.Host,
+                AllowFlags.Origin,
                 RequireCert,
                 AllowPlain,
                 Bootstrap,
@@ -322,25 +319,13 @@ internal static class StartVerb
             server.Join.Add(seed);
         }
 
-        foreach (string host in ReadHosts(run))
-        {
-            server.AllowedHosts.Add(host);
-        }
-
+        AllowFlags.Apply(run, server);
         return new NodeStart(server, program)
         {
             Level = ReadLevel(run.Text(Level, SettingCatalog.LogLevel), run.SourceOf(Level, SettingCatalog.LogLevel)),
             IsTied = typed.GetValue(Tied),
         };
     }
-
-    private static string[] ReadHosts(Invocation run) =>
-        run.Typed.GetValue(AllowHost) is { Length: > 0 } hosts
-            ? hosts
-            : (run.Terminal.Variable(SettingCatalog.AllowHost.Variable) ?? "").Split(
-                ',',
-                StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
-            );
 
     private static TimeSpan ReadDelay(Invocation run)
     {
@@ -398,8 +383,7 @@ internal static class StartVerb
         run.Text(Keys, SettingCatalog.ForeignKeys) switch
         {
             null => null,
-            "on" or "true" => true,
-            "off" or "false" => false,
+            { Length: > 0 } text when SwitchText.TryRead(text) is { } isOn => isOn,
             var other => throw Failure.Usage(
                 $"{run.SourceOf(Keys, SettingCatalog.ForeignKeys)}: expected on or off, found '{other}'"
             ),
@@ -408,9 +392,9 @@ internal static class StartVerb
     private static ConsoleMode ReadPage(Invocation run) =>
         run.Text(Page, SettingCatalog.Page) switch
         {
-            null or "on" or "true" => ConsoleMode.On,
+            null => ConsoleMode.On,
             "readonly" => ConsoleMode.ReadOnly,
-            "off" or "false" => ConsoleMode.Off,
+            { Length: > 0 } text when SwitchText.TryRead(text) is { } isOn => isOn ? ConsoleMode.On : ConsoleMode.Off,
             var other => throw Failure.Usage(
                 $"{run.SourceOf(Page, SettingCatalog.Page)}: expected on, readonly or off, found '{other}'"
             ),

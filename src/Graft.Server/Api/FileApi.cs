@@ -122,6 +122,27 @@ internal sealed class FileApi(
         }
     }
 
+    /// <summary>Sends the database as SQL after a linearizable read barrier: libSQL's <c>GET /dump</c>.</summary>
+    /// <remarks>
+    /// If the dump fails after its first bytes, the exception reaches the web server, which drops the connection
+    /// without ending the response. The partial script also lacks its <c>COMMIT</c>.
+    /// </remarks>
+    internal async Task DumpAsync(RequestContext exchange)
+    {
+        if (backUpApplication is not null)
+        {
+            throw new RequestRefusedException(
+                "databases managed by graft run can't be dumped as SQL; use graft backup or GET /db/backup"
+            );
+        }
+
+        await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
+        exchange.SetHeader("X-Graft-Index", cluster.Group.Applied.Value);
+        cluster.SetServedBy(exchange);
+        exchange.Response.ContentType = "application/sql";
+        await database.DumpAsync(exchange.Response.Body, [], exchange.Aborted);
+    }
+
     private async Task DumpAsync(QueryParameters parameters, Stream target, CancellationToken cancellation)
     {
         try

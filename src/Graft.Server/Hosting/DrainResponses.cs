@@ -9,7 +9,8 @@ internal static class DrainResponses
 {
     /// <summary>Adds <c>Connection: close</c> to an HTTP/1.1 response, unless the request opens a WebSocket.</summary>
     /// <returns>
-    /// Whether the request is a readiness probe without <c>noleader</c>, which must be rejected while draining.
+    /// Whether the request is libSQL's health check or a readiness probe without <c>noleader</c>, which must be
+    /// rejected while draining.
     /// </returns>
     internal static bool IsRefused(HttpContext context)
     {
@@ -18,7 +19,10 @@ internal static class DrainResponses
             context.Response.Headers.Connection = "close";
         }
 
-        return context.Request.Path.StartsWithSegments("/readyz", StringComparison.Ordinal)
-            && !context.Request.Query.ContainsKey("noleader");
+        return context.Request.Path == "/health"
+            || (
+                context.Request.Path.StartsWithSegments("/readyz", StringComparison.Ordinal)
+                && !context.Request.Query.ContainsKey("noleader")
+            );
     }
 }

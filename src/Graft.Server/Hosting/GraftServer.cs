@@ -523,6 +523,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         client?.Begin();
         try
         {
+            _gate.Origins.SetHeaders(context);
             await (
                 _gate.IsDraining && DrainResponses.IsRefused(context)
                     ? Failures.RejectAsync(context, "this node is stopping")

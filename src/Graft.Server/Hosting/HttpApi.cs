@@ -8,14 +8,6 @@ internal sealed class HttpApi : IAsyncDisposable
     /// <summary>The rqlite API version, which rqlite clients may check, with a Graft suffix.</summary>
     internal const string Version = "v10.2.7-graft";
 
-    // CORS: the headers that cross-origin pages may send and read (https://fetch.spec.whatwg.org/#http-responses).
-    // libSQL clients send a version header.
-    private const string AllowedHeaders = "Content-Type, Idempotency-Key, Last-Event-ID, X-Libsql-Client-Version";
-
-    private const string ExposedHeaders =
-        "X-Graft-Index, X-Graft-Level, X-Graft-Outcome, X-Graft-Transaction, "
-        + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
-
     private readonly ServerOptions _options;
     private readonly RequestGate _gate;
     private readonly Route[] _routes;
@@ -55,12 +47,13 @@ internal sealed class HttpApi : IAsyncDisposable
 
     internal async Task ServeAsync(HttpContext context)
     {
-        SetCommonHeaders(context);
+        context.Response.Headers["X-RQLITE-VERSION"] = Version;
         string host = context.Request.Host.Host;
         if (
             (
                 _gate.ValidateHost(host, context.Request.Host.Value ?? "", context.Request.Headers.Origin.ToString())
                 ?? _gate.ValidateSite(context.Request.Headers, context.Request.Path.Value ?? "")
+                ?? _gate.Origins.ValidateCredentials(context)
             )
             is var (status, reason)
         )
@@ -153,7 +146,7 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        if (path is "/")
+        if (path is "/" && !HttpMethods.IsPost(context.Request.Method))
         {
             // As in rqlite's HTTP API.
             context.Response.Redirect("/status?pretty");
@@ -238,20 +231,5 @@ internal sealed class HttpApi : IAsyncDisposable
         exchange.Admit(caller);
         exchange.Demand(needs);
         return true;
-    }
-
-    private void SetCommonHeaders(HttpContext context)
-    {
-        IHeaderDictionary headers = context.Response.Headers;
-        headers["X-RQLITE-VERSION"] = Version;
-        headers.AccessControlAllowMethods = "OPTIONS, GET, POST, DELETE";
-        headers.AccessControlAllowHeaders = _logins.IsOn ? $"{AllowedHeaders}, Authorization" : AllowedHeaders;
-        string origin = context.Request.Headers.Origin.ToString();
-        if (origin.Length > 0 && _gate.IsAllowed(origin))
-        {
-            headers.AccessControlAllowOrigin = origin;
-            headers.AccessControlExposeHeaders = ExposedHeaders;
-            headers.Vary = "Origin";
-        }
     }
 }

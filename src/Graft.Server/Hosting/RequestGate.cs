@@ -11,7 +11,6 @@ internal sealed class RequestGate : IDisposable
     private const int FewRequests = 2;
 
     private readonly HashSet<string> _hosts = new(StringComparer.OrdinalIgnoreCase) { "localhost" };
-    private readonly HashSet<string> _origins = new(StringComparer.OrdinalIgnoreCase);
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
@@ -28,8 +27,10 @@ internal sealed class RequestGate : IDisposable
             _hosts.Add(advertised.Host);
         }
 
-        _origins.UnionWith(options.AllowedOrigins);
+        Origins = new OriginPolicy(options.AllowedOrigins);
     }
+
+    internal OriginPolicy Origins { get; }
 
     /// <summary>Canceled when the gate closes, to end requests that would otherwise run indefinitely.</summary>
     internal CancellationToken Closing => _closing.Token;
@@ -67,15 +68,13 @@ internal sealed class RequestGate : IDisposable
             );
         }
 
-        bool isOwn =
-            origin.Length == 0
-            || (
-                Uri.TryCreate(origin, UriKind.Absolute, out Uri? page)
-                && page.Authority.Equals(authority, StringComparison.OrdinalIgnoreCase)
-            );
-        return isOwn || IsAllowed(origin)
+        return OriginPolicy.IsOwn(origin, authority) || Origins.Allows(origin)
             ? null
-            : (403, $"origin '{origin}' is not allowed. To allow it, add it to ServerOptions.AllowedOrigins");
+            : (
+                403,
+                $"origin '{origin}' is not allowed. Start the node with --allow-origin {origin}, or add the origin to "
+                    + "ServerOptions.AllowedOrigins"
+            );
     }
 
     /// <summary>
@@ -94,18 +93,19 @@ internal sealed class RequestGate : IDisposable
         return
             !isElsewhere
             || headers.Origin.Count > 0
-            || IsAllowed("*")
-            || (headers["Sec-Fetch-Mode"] == "navigate" && !path.StartsWith("/db", StringComparison.Ordinal))
+            || Origins.AllowsAny
+            || (
+                headers["Sec-Fetch-Mode"] == "navigate"
+                && path != "/dump"
+                && !path.StartsWith("/db", StringComparison.Ordinal)
+            )
             ? null
             : (
                 403,
-                "cross-site requests are not allowed. Add the requesting site to ServerOptions.AllowedOrigins, or "
-                    + "enter this URL directly in the browser's address bar"
+                "cross-site requests are not allowed. Use fetch() from an origin that --allow-origin or "
+                    + "ServerOptions.AllowedOrigins lists, or enter this URL directly in the browser's address bar"
             );
     }
-
-    /// <summary>Whether pages from an origin may read responses.</summary>
-    internal bool IsAllowed(string origin) => _origins.Contains("*") || _origins.Contains(origin);
 
     /// <returns>False once the gate is closed. If true, the caller must call <see cref="Leave"/>.</returns>
     internal bool TryEnter()

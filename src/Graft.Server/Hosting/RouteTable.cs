@@ -17,6 +17,7 @@ internal static class RouteTable
             .. GraftRoutes(services, transactions, files),
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
+            .. new LibsqlApi(services.Hrana, cluster, files).Routes,
             .. parts.Routes(cluster),
         ];
     }

@@ -93,7 +93,8 @@ internal sealed class HranaHttp(
         }
     }
 
-    private static int StatusOf(HranaError? error) =>
+    /// <summary>Returns the HTTP status for an error that replaces a whole response.</summary>
+    internal static int StatusOf(HranaError? error) =>
         error?.Code switch
         {
             null => StatusCodes.Status200OK,

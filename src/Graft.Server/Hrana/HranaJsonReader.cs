@@ -7,7 +7,7 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>Parses Hrana requests in JSON. Fields may appear in any order, and unknown fields are ignored.</summary>
-internal sealed class HranaJsonReader : IHranaReader
+internal sealed partial class HranaJsonReader : IHranaReader
 {
     private delegate T Reading<out T>(ref Utf8JsonReader json, Source source);
 

@@ -9,7 +9,7 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>Writes Hrana responses in JSON.</summary>
-internal sealed class HranaJsonWriter : HranaWriter
+internal sealed partial class HranaJsonWriter : HranaWriter
 {
     // Longer values are written in chunks, so that they are never in memory twice.
     private const int ChunkBytes = 48 * 1024;

@@ -39,6 +39,9 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
     /// </summary>
     internal string? Refuses { get; set; }
 
+    /// <summary>Writes a dump.</summary>
+    internal Func<Stream, ValueTask> Dump { get; set; } = static _ => throw new NotSupportedException("It's scripted.");
+
     internal List<SqlRequest> Requests { get; } = [];
 
     internal SqlQuery? LastQuery { get; private set; }
@@ -137,7 +140,7 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
         throw new NotSupportedException("It's scripted.");
 
     public ValueTask DumpAsync(Stream target, IReadOnlyCollection<string> tables, CancellationToken cancellation) =>
-        throw new NotSupportedException("It's scripted.");
+        Dump(target);
 
     private SqlAnswer Answer(IReadOnlyList<SqlStatement> statements, bool isAllOrNothing, bool isWriting)
     {

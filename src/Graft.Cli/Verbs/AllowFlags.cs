@@ -1,0 +1,54 @@
+using System.CommandLine;
+using Graft.Server;
+
+namespace Graft.Cli;
+
+/// <summary>The flags that list the host names and web origins from which a node accepts HTTP requests.</summary>
+internal static class AllowFlags
+{
+    internal static readonly Option<string[]> Host = new("--allow-host")
+    {
+        Description = "Accept HTTP requests for this host name, or * for any. IP addresses are always accepted",
+        HelpName = "name",
+    };
+
+    internal static readonly Option<string[]> Origin = new("--allow-origin")
+    {
+        Description = "Let web pages from this origin call the node (CORS), or * for any; may be repeated",
+        HelpName = "url",
+    };
+
+    /// <exception cref="FailureException">An origin is malformed, and so could never match a request.</exception>
+    internal static void Apply(Invocation run, ServerOptions server)
+    {
+        foreach (string host in ReadList(run, Host, SettingCatalog.AllowHost))
+        {
+            server.AllowedHosts.Add(host);
+        }
+
+        foreach (string origin in ReadList(run, Origin, SettingCatalog.AllowOrigin).SelectMany(Split))
+        {
+            server.AllowedOrigins.Add(
+                origin == "*" || IsOrigin(origin)
+                    ? origin
+                    : throw Failure.Usage(
+                        $"--allow-origin: expected an origin such as https://app.example, or *, found '{origin}'"
+                    )
+            );
+        }
+    }
+
+    private static bool IsOrigin(string text) =>
+        text.Contains("://", StringComparison.Ordinal)
+        && !text.AsSpan().ContainsAny("*?#@")
+        && Uri.TryCreate(text, UriKind.Absolute, out Uri? origin)
+        && origin is { Host.Length: > 0, AbsolutePath: "/" };
+
+    private static string[] ReadList(Invocation run, Option<string[]> flag, Setting setting) =>
+        run.Typed.GetValue(flag) is { Length: > 0 } values
+            ? values
+            : Split(run.Terminal.Variable(setting.Variable) ?? "");
+
+    private static string[] Split(string list) =>
+        list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+}
