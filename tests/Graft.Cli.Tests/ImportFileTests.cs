@@ -149,7 +149,7 @@ public sealed class ImportFileTests : IDisposable
     [InlineData("9007199254740993|0.50", "NUMERIC")]
     [InlineData("1.9|1.10", "TEXT")]
     [InlineData("007.50|1.20", "TEXT")]
-    [InlineData("99.90|n/a", "TEXT")]
+    [InlineData("99.90|n/a", "REAL")]
     [InlineData("99,90|7,50", "TEXT")]
     [InlineData("12E3|4", "TEXT")]
     [InlineData("007|1", "TEXT")]
@@ -334,7 +334,7 @@ public sealed class ImportFileTests : IDisposable
     [Theory]
     [InlineData("id;price\n1;1234,50\n2;12\n3;7,90\n", "REAL", "1234.50|12|7.90")]
     [InlineData("id;price\n1;1,5\n2;2,25\n", "REAL", "1.5|2.25")]
-    [InlineData("id;price\n1;1.234,50\n2;7,90\n", "TEXT", "1.234,50|7,90")]
+    [InlineData("id;price\n1;1.234,50\n2;7,90\n", "REAL", "1234.50|7.90")]
     [InlineData("id;price\n1;1,9\n2;1,10\n", "TEXT", "1,9|1,10")]
     [InlineData("id,price\n1,\"1,50\"\n2,\"7,90\"\n", "TEXT", "1,50|7,90")]
     [InlineData("id;price\n1;1.5\n2;2.25\n", "REAL", "1.5|2.25")]
@@ -374,12 +374,6 @@ public sealed class ImportFileTests : IDisposable
         "id,a\n1,1.9\n2,1.10\n",
         "",
         "a is TEXT, because 1.10 would change if stored as a number; use --type a=NUMERIC to store numbers"
-    )]
-    [InlineData("id,a\n1,\"1,234\"\n", "", "a is TEXT, because SQLite can't parse 1,234 as a number")]
-    [InlineData(
-        "id,a\n1,\"1,234\"\n",
-        "REAL",
-        "a is REAL, but SQLite can't parse 1,234 as a number, so that value is stored as text"
     )]
     [InlineData("id,a\n1,1.10\n", "REAL", "a is REAL, so 1.10 is stored as a number")]
     [InlineData("id,a\n1,1.10\n", "TEXT", null)]

@@ -157,6 +157,32 @@ public sealed class ShellTests
         Assert.Equal(expected, ShellText.Of(rows, settings));
     }
 
+    [Theory]
+    [InlineData(".timeout 30000|.stats off|.explain auto|.head 0|.mode list", "1|a;b\n")]
+    [InlineData(".header yes|.mode tabs", "id\tname\n1\ta;b\n")]
+    [InlineData(".headers OFF|.mode csv|.sep ;", "1;\"a;b\"\r\n")]
+    [InlineData(".separator ;|.mode csv|.eqp off", "id,name\r\n1,a;b\r\n")]
+    [InlineData(".mode column|.width -5 10", "ID  NAME\n 1  a;b\n")]
+    public void The_preamble_of_a_script_for_sqlite3_is_accepted(string script, string expected)
+    {
+        var rows = new SqlRows(
+            0,
+            [new SqlColumn("id", "", ""), new SqlColumn("name", "", "")],
+            new[] { SqlValue.FromInteger(1), SqlValue.FromText("a;b") },
+            0,
+            0
+        );
+        var settings = new ShellSettings();
+
+        foreach (string line in script.Split('|'))
+        {
+            string[] words = SqliteCommands.Translate(ShellSession.WordsOf(line), settings);
+            Assert.Equal("", words.Length == 0 ? "" : DotCommands.Set(settings, words));
+        }
+
+        Assert.Equal(expected, ShellText.Of(rows, settings));
+    }
+
     [Fact]
     public void Dot_commands_set_show_and_suggest()
     {

@@ -3,85 +3,57 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>
-/// Infers a column's type. Chooses a type that preserves every value as written, or a numeric type if all decimals have
-/// the same number of places, as prices do.
+/// Infers a column's type. A column is numeric if each value is a number or a marker for a missing one, unless the
+/// numbers look like identifiers or would be rounded.
 /// </summary>
-/// <param name="hasDecimalComma">Whether to treat a comma as the decimal separator.</param>
-internal sealed class ColumnGuess(bool hasDecimalComma = false)
+internal sealed class ColumnGuess
 {
-    // A REAL preserves any number with up to this many digits.
-    private const int LongestExact = 15;
-
-    private bool _hasInteger;
-    private bool _hasFraction;
-    private bool _hasWholeReal;
-    private bool _hasWords;
+    private readonly NumberStats _withPoint = new(hasDecimalComma: false);
+    private readonly NumberStats _withComma = new(hasDecimalComma: true);
+    private bool _usesComma;
     private bool _hasEmptyText;
-    private bool _isNumeric = true;
-    private bool _hasTypedNumber;
-    private bool _hasTypedText;
-    private bool _hasComma;
-    private bool _couldBeVersions = true;
-    private string? _version;
-    private string? _next;
-
-    // The number of decimal places shared by all values that have any, or -1 if the values differ.
-    private int _decimals;
+    private bool _looksNumeric = true;
+    private bool _hasTypedInteger;
+    private bool _hasTypedReal;
 
     /// <summary>
     /// INTEGER, REAL, NUMERIC or TEXT. Empty if the column has no values, or if the file's own types are mixed.
     /// </summary>
-    internal string Type
-    {
-        get
-        {
-            if (_hasTypedNumber || _hasTypedText)
-            {
-                return _hasTypedNumber && (_hasTypedText || (_hasInteger && (_hasFraction || _hasWholeReal))) ? ""
-                    : _hasTypedText ? "TEXT"
-                    : _hasInteger ? "INTEGER"
-                    : "REAL";
-            }
+    internal string Type =>
+        HasTypedNumbers
+            ? TypedText is not null || (_hasTypedInteger && _hasTypedReal)
+                ? ""
+                : _hasTypedInteger
+                    ? "INTEGER"
+                    : "REAL"
+            : !HasValues
+                ? ""
+                : Stats is { Numbers: > 0, Others: 0, Code: null }
+                && (Stats.Rounded is null || AllowsRounding)
+                && !NeedsDecimalFlag
+                    ? Stats.Type
+                    : "TEXT";
 
-            bool hasReal = _hasFraction || _hasWholeReal;
-            return _hasWords || (_hasInteger && _hasWholeReal)
-                ? _decimals <= 0 || Rounded is not null
-                    ? "TEXT"
-                    : RoundedAsReal is null
-                        ? "REAL"
-                        : "NUMERIC"
-                : _hasInteger && hasReal
-                    ? "NUMERIC"
-                    : hasReal
-                        ? "REAL"
-                        : _hasInteger
-                            ? "INTEGER"
-                            : _hasEmptyText
-                                ? "TEXT"
-                                : "";
-        }
-    }
+    /// <summary>The column's numbers, read with the decimal separator that was chosen.</summary>
+    internal NumberStats Stats => _usesComma ? _withComma : _withPoint;
 
-    /// <summary>A value that looks numeric but would change if stored as a number, or null if there is none.</summary>
-    internal string? Kept { get; private set; }
+    /// <summary>Whether a numeric type may be chosen although it rounds values.</summary>
+    internal bool AllowsRounding { get; init; }
 
-    /// <summary>
-    /// A value such as 1,234 that looks like a number but that SQLite can't parse because of the comma, or null if
-    /// there is none.
-    /// </summary>
-    internal string? Unread { get; private set; }
+    /// <summary>Whether the values have another meaning with the other decimal separator, as 1,234 has.</summary>
+    internal bool IsAmbiguous { get; private set; }
 
-    /// <summary>
-    /// The first two distinct decimal values if all decimal values could be version numbers, otherwise null.
-    /// </summary>
-    internal (string First, string Second)? Versions =>
-        _couldBeVersions && _version is { } first ? (first, _next ?? first) : null;
+    /// <summary>Whether the file gives too little evidence to read the values' commas without being told.</summary>
+    internal bool NeedsDecimalFlag { get; private set; }
 
-    /// <summary>Whether all values are numbers and some use a decimal comma where SQLite expects a point.</summary>
-    internal bool HasDecimalComma => _hasComma && hasDecimalComma && Type is "REAL" or "NUMERIC";
+    /// <summary>True or false if the values prove that the decimal separator is a comma or a point.</summary>
+    internal bool? ProvenComma =>
+        (_withPoint.Others == 0) == (_withComma.Others == 0) ? null
+        : _withPoint.Others == 0 ? (_withPoint.Code is null ? false : null)
+        : (_withComma.Code is null ? true : null);
 
     /// <summary>Whether all values seen so far look like numbers.</summary>
-    internal bool IsNumeric => _isNumeric && !(_hasEmptyText && !_hasInteger && !_hasFraction && !_hasWholeReal);
+    internal bool IsNumeric => _looksNumeric && _withPoint.Numbers + _withPoint.Others > 0;
 
     /// <summary>
     /// Whether all values are numbers except for quoted empty cells. Tools that quote every cell have no other way to
@@ -94,87 +66,89 @@ internal sealed class ColumnGuess(bool hasDecimalComma = false)
     /// <summary>Whether all values seen so far are years.</summary>
     internal bool HasYearsOnly { get; private set; } = true;
 
-    /// <summary>
-    /// A value that an INTEGER or NUMERIC column would round, and the line number, or null if there is none.
-    /// </summary>
-    internal (string Text, long Line)? Rounded { get; private set; }
+    /// <summary>The first marker for a missing number, such as N/A.</summary>
+    internal FileCell? Marker { get; private set; }
 
-    /// <summary>A value that a REAL column would round, and the line number, or null if there is none.</summary>
-    internal (string Text, long Line)? RoundedAsReal { get; private set; }
+    /// <summary>The number of such markers.</summary>
+    internal long Markers { get; private set; }
+
+    /// <summary>Whether the column has JSON numbers.</summary>
+    internal bool HasTypedNumbers => _hasTypedInteger || _hasTypedReal;
+
+    /// <summary>The first JSON value that is stored as text, other than a marker.</summary>
+    internal FileCell? TypedText { get; private set; }
 
     /// <summary>Adds a CSV cell, which carries no type information.</summary>
     internal void Add(string? text, long line)
     {
-        if (text is null)
+        HasValues |= text is not null;
+        _hasEmptyText |= text is "";
+        if (string.IsNullOrEmpty(text))
         {
             return;
         }
 
-        HasValues = true;
-        if (text.Length == 0)
+        var cell = new FileCell(text, line);
+        WrittenNumber? number = WrittenNumber.Parse(text, hasDecimalComma: false);
+        if (number is null && TryAddMarker(cell))
         {
-            _hasEmptyText = true;
             return;
         }
 
         HasYearsOnly &= HeaderGuess.IsYear(text);
-        string written = text;
-        if (hasDecimalComma)
-        {
-            // If the value also has a point, one of the two is a thousands separator, which is not supported.
-            text = text.Contains('.', StringComparison.Ordinal) ? $"{text}," : text.Replace(',', '.');
-            bool isChanged = NumberText.CountDecimals(text) > 0;
-            _hasComma |= isChanged;
-            Kept ??= isChanged ? written : null;
-        }
-
-        RecordDecimals(text, written);
-        if (text.Length > LongestExact && NumberText.IsNumber(text))
-        {
-            Rounded ??= NumberText.IsRounded(text, isReal: false) ? (written, line) : null;
-            RoundedAsReal ??= NumberText.IsRounded(text, isReal: true) ? (written, line) : null;
-        }
-
-        if (NumberText.IsInteger(text))
-        {
-            _hasInteger = true;
-        }
-        else if (NumberText.IsReal(text))
-        {
-            _hasWholeReal |= NumberText.IsWhole(text);
-            _hasFraction |= !NumberText.IsWhole(text);
-        }
-        else
-        {
-            _hasWords = true;
-            Kept ??= NumberText.IsNumber(text) ? written : null;
-            bool looksLikeNumber = NumberText.LooksLikeNumber(written);
-            Unread ??= looksLikeNumber && written.Contains(',', StringComparison.Ordinal) ? written : null;
-            _isNumeric &= looksLikeNumber;
-        }
-    }
-
-    private void RecordDecimals(string text, string written)
-    {
-        int decimals = NumberText.CountDecimals(text);
-        if (decimals == 0 || _decimals < 0)
-        {
-            return;
-        }
-
-        _decimals = _decimals == 0 || _decimals == decimals ? decimals : -1;
-        _couldBeVersions &= NumberText.CouldBeVersion(written);
-        _next ??= _version is null || _version == written ? null : written;
-        _version ??= written;
+        _looksNumeric &= number is not null || NumberText.LooksLikeNumber(text);
+        _withPoint.Add(cell, number);
+        _withComma.Add(
+            cell,
+            text.AsSpan().ContainsAny('.', ',') ? WrittenNumber.Parse(text, hasDecimalComma: true) : number
+        );
     }
 
     /// <summary>Adds a JSON value, whose type is explicit.</summary>
-    internal void Add(SqlValue value)
+    /// <param name="value">The value.</param>
+    /// <param name="line">The line number, or zero if there is none.</param>
+    internal void Add(SqlValue value, long line)
     {
         HasValues |= !value.IsNull;
-        _hasInteger |= value.Kind == SqlValueKind.Integer;
-        _hasFraction |= value.Kind == SqlValueKind.Real;
-        _hasTypedNumber |= value.Kind is SqlValueKind.Integer or SqlValueKind.Real;
-        _hasTypedText |= value.Kind is SqlValueKind.Text or SqlValueKind.Blob;
+        _hasTypedInteger |= value.Kind == SqlValueKind.Integer;
+        _hasTypedReal |= value.Kind == SqlValueKind.Real;
+        if (value.Kind == SqlValueKind.Text && !TryAddMarker(new FileCell(value.Text, line)))
+        {
+            TypedText ??= new FileCell(value.Text, line);
+        }
+    }
+
+    /// <summary>Chooses the decimal separator, after all cells have been added.</summary>
+    /// <param name="specified">True for a comma and false for a point, if the user specified one.</param>
+    /// <param name="proven">The same, if the file's other columns agree on one.</param>
+    /// <param name="hasSemicolons">Whether semicolons separate the cells, as in locales with a decimal comma.</param>
+    internal void ChooseDecimal(bool? specified, bool? proven, bool hasSemicolons)
+    {
+        if (_withPoint.Others != _withComma.Others)
+        {
+            // In other files, 1,5 may be a list, and 1.234.567 a version.
+            _usesComma = _withComma.Others < _withPoint.Others;
+            NeedsDecimalFlag = _usesComma && specified != true && !hasSemicolons && !_withComma.HasBothSeparators;
+        }
+        else if (_withPoint.Separated is not null || _withComma.Separated is not null)
+        {
+            bool hasComma = _withPoint.HasComma || _withComma.HasComma;
+            bool? known = specified ?? (proven == true && !hasSemicolons ? null : proven);
+            _usesComma = known ?? (hasSemicolons && hasComma);
+            IsAmbiguous = specified is null && (hasComma || hasSemicolons);
+            NeedsDecimalFlag = known is null && hasComma && !hasSemicolons;
+        }
+    }
+
+    private bool TryAddMarker(FileCell cell)
+    {
+        if (!MissingValue.IsMarker(cell.Text))
+        {
+            return false;
+        }
+
+        Marker ??= cell;
+        Markers++;
+        return true;
     }
 }

@@ -48,9 +48,9 @@ internal sealed class CsvFile : RowFile
                         .Cells.Where((_, column) => !_isLeftOut[column])
                         .Select(
                             (cell, column) =>
-                                cell is null || (cell.Length == 0 && isEmptyForNull[column])
+                                ValueOf(cell) is not { } text || (text.Length == 0 && isEmptyForNull[column])
                                     ? SqlValue.Null
-                                    : SqlValue.FromText(cell)
+                                    : SqlValue.FromText(text)
                         ),
                 ]
             ));
@@ -59,31 +59,15 @@ internal sealed class CsvFile : RowFile
     private protected override void Survey()
     {
         string?[] first = FindNames();
-        var guesses = first.Select(static _ => new ColumnGuess()).ToArray();
-
-        // Files with decimal commas usually use semicolons as separators, so check only such files.
-        bool mayHaveCommas = _shape.Separator == ';';
-        ColumnGuess[] withCommas = mayHaveCommas
-            ? [.. first.Select(static _ => new ColumnGuess(hasDecimalComma: true))]
-            : [];
+        ColumnGuess[] guesses = [.. first.Select(_ => new ColumnGuess { AllowsRounding = _options.AllowsRounding })];
+        var widths = new RowWidths(first.Length, HasNames, _options.AllowsShortRows);
         long emptyAtEnd = 0;
         foreach ((long line, string?[] cells) in ReadAll())
         {
-            if (cells.Length != first.Length)
-            {
-                throw new FormatException(
-                    $"line {Words.Number(line)} has {Words.Count(cells.Length, "cell")}, but the first row has "
-                        + $"{first.Length}; if there are lines above the table, skip them with --skip-lines"
-                );
-            }
-
+            widths.Add(line, cells);
             for (int column = 0; column < cells.Length; column++)
             {
-                guesses[column].Add(cells[column], line);
-                if (mayHaveCommas)
-                {
-                    withCommas[column].Add(cells[column], line);
-                }
+                guesses[column].Add(ValueOf(cells[column]), line);
             }
 
             emptyAtEnd = cells.Length > 1 && Array.TrueForAll(cells, static cell => cell is null) ? emptyAtEnd + 1 : 0;
@@ -100,13 +84,25 @@ internal sealed class CsvFile : RowFile
             );
         }
 
-        NameColumns(
-            first,
-            mayHaveCommas
-                ? [.. guesses.Zip(withCommas, static (point, comma) => comma.HasDecimalComma ? comma : point)]
-                : guesses
-        );
+        if (widths.Finish() is { } shortRows)
+        {
+            Notes.Add(shortRows);
+        }
+
+        bool?[] proven =
+        [
+            .. guesses.Select(static guess => guess.ProvenComma).Where(static each => each is not null).Distinct(),
+        ];
+        foreach (ColumnGuess guess in guesses)
+        {
+            guess.ChooseDecimal(_options.HasDecimalComma, proven is [var only] ? only : null, _shape.Separator == ';');
+        }
+
+        NameColumns(first, guesses);
     }
+
+    private string? ValueOf(string? cell) =>
+        cell is not null && _options.Nulls.Contains(cell, StringComparer.Ordinal) ? null : cell;
 
     // Returns the column names. Unnamed columns have a null or empty name.
     private string?[] FindNames()
@@ -125,16 +121,21 @@ internal sealed class CsvFile : RowFile
             {
                 for (int column = 0; column < Math.Min(first.Length, cells.Length); column++)
                 {
-                    rest[column].Add(cells[column], reader.Line);
+                    rest[column].Add(ValueOf(cells[column]), reader.Line);
                 }
             }
 
             HasNames = HeaderGuess.HasNames(
-                first,
+                [.. first.Select(ValueOf)],
                 rest,
                 [.. _options.ExistingColumns.Select(static column => column.Name)],
                 _options.SkippedLines > 0
             );
+        }
+
+        if (!HasNames && _options.AllowsShortRows)
+        {
+            first = new string?[ReadAll().Max(static row => row.Cells.Length)];
         }
 
         string?[] names = HasNames ? [.. first.Select(static cell => cell?.Trim())] : new string?[first.Length];

@@ -26,7 +26,7 @@ internal static class CsvShapeGuess
         return fitting.Length switch
         {
             1 => fitting[0].Shape,
-            0 => all.MaxBy(static each => each.Regular).Shape,
+            0 => all.MaxBy(static each => (each.HasWidestFirst, each.Regular)).Shape,
             _ => throw new FormatException(
                 $"the separator is ambiguous, with {fitting.Length} candidates: "
                     + string.Join(
@@ -64,6 +64,7 @@ internal static class CsvShapeGuess
         reader.SkipLines(skippedLines);
         var widths = new Dictionary<int, int>();
         bool isWhole = true;
+        int firstWidth = 0;
         try
         {
             for (int record = 0; record < RecordsMax && reader.Read() is { } cells; record++)
@@ -71,6 +72,7 @@ internal static class CsvShapeGuess
                 if (cells is not [{ } only] || !string.IsNullOrWhiteSpace(only))
                 {
                     widths[cells.Length] = widths.GetValueOrDefault(cells.Length) + 1;
+                    firstWidth = firstWidth == 0 ? cells.Length : firstWidth;
                 }
             }
         }
@@ -87,8 +89,21 @@ internal static class CsvShapeGuess
             .Select(static each => (each.Key, each.Value))
             .FirstOrDefault();
         isSpaced = count > 0 && reader.IsSpaced;
-        return new Candidate(shape, width, count, isWhole && width > 1 && widths.Count == 1);
+        return new Candidate(
+            shape,
+            width,
+            count,
+            isWhole && width > 1 && widths.Count == 1,
+            isWhole && firstWidth > 1 && firstWidth == widths.Keys.Max()
+        );
     }
 
-    private readonly record struct Candidate(CsvShape Shape, int Width, int Regular, bool IsRegular);
+    // HasWidestFirst is true for a header above rows that omit their last cells.
+    private readonly record struct Candidate(
+        CsvShape Shape,
+        int Width,
+        int Regular,
+        bool IsRegular,
+        bool HasWidestFirst
+    );
 }

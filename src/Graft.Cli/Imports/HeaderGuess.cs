@@ -38,7 +38,7 @@ internal static class HeaderGuess
         string? value = null;
         for (int column = 0; column < first.Length; column++)
         {
-            if (first[column] is not { Length: > 0 } cell)
+            if (first[column] is not { Length: > 0 } cell || MissingValue.IsMarker(cell))
             {
                 continue;
             }

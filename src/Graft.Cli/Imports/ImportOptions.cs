@@ -22,6 +22,18 @@ internal sealed record ImportOptions
     /// <summary>Column names that override those in the file.</summary>
     internal IReadOnlyList<string> Names { get; init; } = [];
 
+    /// <summary>Values that are imported as NULL in every column.</summary>
+    internal IReadOnlyList<string> Nulls { get; init; } = [];
+
+    /// <summary>Whether the decimal separator is a comma, in columns where either one is possible.</summary>
+    internal bool? HasDecimalComma { get; init; }
+
+    /// <summary>Whether to accept even those short rows that look like a footer or a truncated line.</summary>
+    internal bool AllowsShortRows { get; init; }
+
+    /// <summary>Whether numbers with more digits than a REAL holds may be rounded.</summary>
+    internal bool AllowsRounding { get; init; }
+
     /// <summary>The columns and types of the target table, or empty for a new table.</summary>
     internal IReadOnlyList<TableColumn> ExistingColumns { get; init; } = [];
 }

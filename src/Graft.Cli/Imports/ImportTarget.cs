@@ -10,6 +10,7 @@ internal sealed class ImportTarget
 {
     private readonly RowFile _file;
     private readonly Dictionary<string, string> _types;
+    private readonly ColumnPlan[] _plans;
 
     private ImportTarget(
         RowFile file,
@@ -22,6 +23,12 @@ internal sealed class ImportTarget
         Columns = IsNew
             ? [.. file.Columns.Select((column, at) => new TableColumn(column, TypeOf(column, file.Guesses[at])))]
             : Match(existing);
+        _plans =
+        [
+            .. Columns.Zip(file.Guesses, (column, guess) =>
+                new ColumnPlan(column, guess, IsNew, types.ContainsKey(column.Name))
+            ),
+        ];
     }
 
     internal string Table { get; }
@@ -87,58 +94,27 @@ internal sealed class ImportTarget
         }
 
         var target = new ImportTarget(file, table, existing, types);
-        target.ThrowIfRounded();
+        Array.ForEach(target._plans, static plan => plan.Validate());
         return target;
     }
 
     /// <summary>Notes for the user, such as which numbers are kept as text and which lose their formatting.</summary>
-    internal IEnumerable<string> Notes => Columns.Zip(_file.Guesses, Explain).OfType<string>();
+    internal IEnumerable<string> Notes =>
+        Columns
+            .Zip(_plans)
+            .SelectMany(each =>
+                each.First.IsGenerated
+                    ? [$"{each.First.Name} is a generated column of {Table}, so the values in the file are ignored"]
+                    : each.Second.Explain()
+            )
+            .OfType<string>();
 
     /// <summary>Converts a value from the file for storage in the target column.</summary>
     /// <param name="at">The index of the column in the file.</param>
     /// <param name="value">The value in the file.</param>
-    internal SqlValue Convert(int at, SqlValue value) =>
-        value.Kind == SqlValueKind.Text && Columns[at].IsNumeric && _file.Guesses[at].HasDecimalComma
-            ? SqlValue.FromText(value.Text.Replace(',', '.'))
-            : value;
+    internal SqlValue Convert(int at, SqlValue value) => _plans[at].Convert(value);
 
     internal static string Quoted(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-
-    private string? Explain(TableColumn column, ColumnGuess guess)
-    {
-        string name = column.Name;
-        if (column.IsGenerated)
-        {
-            return $"{name} is a generated column of {Table}, so the values in the file are ignored";
-        }
-
-        string flag = $"--type {ShellWord.Of(name)}";
-        bool isChosen = IsNew && !_types.ContainsKey(name);
-        if (column.IsNumeric && (guess.HasDecimalComma || guess.Unread is null))
-        {
-            return guess.Kept is not { } changed ? null
-                : !isChosen ? $"{name} is {column.Type}, so {changed} is stored as a number"
-                : guess.Versions is var (first, second)
-                    ? $"{name} is {column.Type}, so {changed} is stored as a number. "
-                        + (first == second ? $"{first} could be a version" : $"{first} and {second} could be versions")
-                        + $": use {flag}=TEXT to keep the values as written"
-                : $"{name} is {column.Type}, so {changed} is stored as a number; "
-                    + $"use {flag}=TEXT to keep the values as written";
-        }
-
-        if (column.IsNumeric)
-        {
-            return $"{name} is {column.Type}, but SQLite can't parse {guess.Unread} as a number, so that value is "
-                + "stored as text";
-        }
-
-        return !isChosen || column.Type != "TEXT" || !guess.IsNumeric ? null
-            : guess.Unread is { } unread ? $"{name} is TEXT, because SQLite can't parse {unread} as a number"
-            : guess.Kept is { } kept
-                ? $"{name} is TEXT, because {kept} would change if stored as a number; "
-                    + $"use {flag}=NUMERIC to store numbers"
-            : null;
-    }
 
     private string TypeOf(string column, ColumnGuess guess) =>
         _types.TryGetValue(column, out string? specified) ? specified : guess.Type;
@@ -172,37 +148,6 @@ internal sealed class ImportTarget
                     existing
                 )
             : named;
-    }
-
-    // Rejects values that the column's type would round, because SQLite rounds them silently.
-    private void ThrowIfRounded()
-    {
-        for (int at = 0; at < Columns.Count; at++)
-        {
-            if (Columns[at].IsGenerated)
-            {
-                continue;
-            }
-
-            if (
-                Columns[at].IsNumeric
-                && (Columns[at].IsReal ? _file.Guesses[at].RoundedAsReal : _file.Guesses[at].Rounded)
-                    is var (text, line)
-            )
-            {
-                throw new FailureException(
-                    new Failure(
-                        FailureCode.Refused,
-                        $"line {Words.Number(line)}: {text} would be rounded in column {Columns[at].Name}, which is "
-                            + $"{Columns[at].Type}"
-                    )
-                    {
-                        Facts = ["use a TEXT column to keep all digits"],
-                        Outcome = Outcome.NotApplied,
-                    }
-                );
-            }
-        }
     }
 
     private static FailureException Refused(string message, IReadOnlyList<TableColumn> existing) =>

@@ -6,7 +6,7 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>A file of JSON rows: one object per line, or an array of objects.</summary>
-internal sealed class JsonFile(TextSource source) : RowFile(source)
+internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
 {
     private bool _isArray;
 
@@ -33,7 +33,7 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
             Rows++;
             for (int column = 0; column < row.Values.Length; column++)
             {
-                Guesses[column].Add(row.Values[column]);
+                Guesses[column].Add(row.Values[column], _isArray ? 0 : row.Line);
             }
         }
 
@@ -141,7 +141,7 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
 
     // Objects and arrays stay JSON text, which SQLite's JSON functions can read. Numbers that would be
     // rounded also stay text.
-    private static SqlValue ValueOf(JsonElement value, string location)
+    private SqlValue ValueOf(JsonElement value, string location)
     {
         switch (value.ValueKind)
         {
@@ -154,7 +154,10 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
             case JsonValueKind.String:
                 try
                 {
-                    return SqlValue.FromText(value.GetString()!);
+                    string text = value.GetString()!;
+                    return options.Nulls.Contains(text, StringComparer.Ordinal)
+                        ? SqlValue.Null
+                        : SqlValue.FromText(text);
                 }
                 catch (InvalidOperationException exception)
                 {
@@ -166,7 +169,9 @@ internal sealed class JsonFile(TextSource source) : RowFile(source)
 
             case JsonValueKind.Number when value.TryGetInt64(out long integer):
                 return SqlValue.FromInteger(integer);
-            case JsonValueKind.Number when !NumberText.IsRounded(value.GetRawText(), isReal: true):
+            case JsonValueKind.Number
+                when !NumberText.IsRounded(value.GetRawText(), isReal: true)
+                    || (options.AllowsRounding && value.GetRawText().AsSpan().ContainsAny(".eE")):
                 return SqlValue.FromReal(double.Parse(value.GetRawText(), CultureInfo.InvariantCulture));
             default:
                 return SqlValue.FromText(Encoding.UTF8.GetBytes(value.GetRawText()));

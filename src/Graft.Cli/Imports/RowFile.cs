@@ -44,7 +44,7 @@ internal abstract class RowFile(TextSource source)
     {
         try
         {
-            RowFile file = format == ImportFormat.Csv ? new CsvFile(source, options) : new JsonFile(source);
+            RowFile file = format == ImportFormat.Csv ? new CsvFile(source, options) : new JsonFile(source, options);
             file.Survey();
             return file;
         }

@@ -20,6 +20,14 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     private const int RequestBytesMax = 900 << 10;
     private const string Description = "the file";
 
+    // An export of Cloudflare D1 begins with this statement. It may fill a table before it creates the referenced
+    // table, which works only with foreign keys off.
+    private const string D1Head = "PRAGMA defer_foreign_keys=TRUE;";
+    private const string KeysOff = "PRAGMA foreign_keys=OFF;";
+
+    /// <summary>SQL to send before the file's own statements.</summary>
+    private string Prefix { get; init; } = "";
+
     /// <summary>
     /// Reads the whole file, before anything is sent, to decide between batches and a single request.
     /// </summary>
@@ -43,6 +51,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         bool isUnit = false;
         bool removesRows = false;
         bool isOpen = false;
+        bool isD1Export = false;
         foreach (ImportStep step in SqlFile.ReadAll(source))
         {
             string sql = step.Statement.Sql;
@@ -54,6 +63,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             isUnit |= (isOff && word != "PRAGMA") || word == "ROLLBACK";
             isOff |= SqlScript.SwitchesForeignKeys(sql) == false;
             removesRows |= word is "DROP" or "ALTER" or "DELETE" or "UPDATE" or "REPLACE" or "WITH" or "ROLLBACK";
+            isD1Export = bytes == 0 ? sql == D1Head : isD1Export && IsPartOfExport(word, sql);
             bytes += step.Size;
             total += SqlFile.IsConnectionScoped(sql) ? 0 : 1;
 
@@ -74,8 +84,20 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             throw new FormatException(RowFile.EmptyFileMessage);
         }
 
+        if (isD1Export && total > 0)
+        {
+            steps[0] = steps[0] with { Statement = new SqlStatement(KeysOff) };
+            return new SqlUnit(steps, bytes, RemovesRows: false) { Prefix = KeysOff };
+        }
+
         return isUnit ? new SqlUnit(steps, bytes, removesRows) : null;
     }
+
+    // A migration may begin like an export, but relies on foreign key actions when it changes or replaces rows.
+    private static bool IsPartOfExport(string word, string sql) =>
+        word is "CREATE" or "ANALYZE"
+        || sql.StartsWith("INSERT INTO ", StringComparison.Ordinal)
+        || sql == "DELETE FROM sqlite_sequence;";
 
     /// <summary>
     /// Whether a file was rejected only as a single request: for its size or cost, or because SQL rules 1 lack
@@ -122,6 +144,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
                 )
             )
             {
+                await copy.WriteAsync(Prefix.AsMemory(), cancellation);
                 char[] buffer = new char[1 << 16];
                 int count;
                 while ((count = await text.ReadAsync(buffer, cancellation)) > 0)

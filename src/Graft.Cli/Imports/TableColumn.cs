@@ -24,5 +24,10 @@ internal readonly record struct TableColumn(string Name, string Type)
         && !Has("BLOB")
         && (Has("REAL") || Has("FLOA") || Has("DOUB"));
 
+    /// <summary>
+    /// Whether the declared type names a kind of number. Types such as DATE and STRING have numeric affinity too.
+    /// </summary>
+    internal bool IsForNumbers => IsNumeric && (Has("INT") || IsReal || Has("NUM") || Has("DEC") || Has("MONEY"));
+
     private bool Has(string word) => Type.Contains(word, StringComparison.OrdinalIgnoreCase);
 }

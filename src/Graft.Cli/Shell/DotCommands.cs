@@ -16,7 +16,10 @@ internal static class DotCommands
         .output [FILE]        send results to FILE, |COMMAND or (default) the terminal
         .once FILE            send only the next result to FILE or |COMMAND
         .mode [MODE]          set the output mode: box, table, csv, json, jsonl, line,
-                              markdown, insert, or sheet (CSV with formulas escaped)
+                              markdown, insert, list, tabs, or sheet (CSV with formulas
+                              escaped)
+        .separator TEXT       set the column separator for list, csv and .import
+        .print TEXT           print a line of text
         .headers on|off       show column names
         .nullvalue TEXT       print TEXT for NULL values
         .width [N ...]        set maximum column widths; 0 means no limit
@@ -38,6 +41,8 @@ internal static class DotCommands
                               run the matching graft command; see .help backup
         .help [COMMAND]       show this help, or the help for a command
         .quit .exit           exit the shell (or press Ctrl+D)
+
+        Commands of sqlite3 such as .timeout and .stats are accepted and ignored.
 
         """;
 
@@ -102,9 +107,11 @@ internal static class DotCommands
                 ".open",
                 ".output",
                 ".params",
+                ".print",
                 ".quit",
                 ".read",
                 ".schema",
+                ".separator",
                 ".shell",
                 ".show",
                 ".tables",
@@ -167,17 +174,15 @@ internal static class DotCommands
         string value = words.Length > 1 ? words[1] : "";
         if (Switches.TryGetValue(words[0], out (Func<ShellSettings, bool> Get, Action<ShellSettings, bool> Set) found))
         {
-            if (value is not ("on" or "off" or ""))
-            {
-                throw Failure.Usage($"{words[0]}: expected on or off, found '{value}'");
-            }
-
             if (value.Length == 0)
             {
                 return $"{OnOff(found.Get(settings))}; valid values: on off\n";
             }
 
-            found.Set(settings, value == "on");
+            found.Set(
+                settings,
+                SwitchText.TryRead(value) ?? throw Failure.Usage($"{words[0]}: expected on or off, found '{value}'")
+            );
             return "";
         }
 
@@ -185,7 +190,19 @@ internal static class DotCommands
         {
             case ".mode"
                 when Enum.TryParse(value, ignoreCase: true, out ShellMode mode) && value.All(char.IsAsciiLetter):
+                // As in sqlite3, these modes reset the separator.
+                settings.Separator = mode is ShellMode.Csv or ShellMode.List ? null : settings.Separator;
                 settings.Mode = mode;
+                return "";
+            case ".mode" when value == "tabs":
+                (settings.Mode, settings.Separator) = (ShellMode.List, "\t");
+                return "";
+            case ".separator":
+                settings.Separator = words is [_, [_, ..]] or [_, [_, ..], "\\n" or "\\r\\n"]
+                    ? value.Replace("\\t", "\t", StringComparison.Ordinal)
+                    : throw Failure.Usage(
+                        ".separator: expected a column separator; the row separator can't be changed"
+                    );
                 return "";
             case ".mode":
                 return $"{settings.Mode.ToString().ToLowerInvariant()}; valid values: "

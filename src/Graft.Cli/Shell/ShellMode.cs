@@ -14,4 +14,7 @@ internal enum ShellMode
 
     /// <summary>The same as <see cref="OutputFormat.Sheet"/>.</summary>
     Sheet,
+
+    /// <summary>Unquoted values between separators, the default of sqlite3.</summary>
+    List,
 }

@@ -10,8 +10,14 @@ internal sealed partial class ShellSession
     private async Task CommandAsync(string line, CancellationToken cancellation)
     {
         string[] words = WordsOf(line.TrimEnd(';'));
-        string argument = words.Length > 1 ? words[1] : "";
         string rest = line[words[0].Length..].Trim();
+        words = SqliteCommands.Translate(words, settings);
+        if (words.Length == 0)
+        {
+            return;
+        }
+
+        string argument = words.Length > 1 ? words[1] : "";
         switch (words[0])
         {
             case ".quit" or ".exit":
@@ -35,6 +41,9 @@ internal sealed partial class ShellSession
                 break;
             case ".output" or ".once":
                 await output.RedirectAsync(rest, isOnce: words[0] == ".once");
+                break;
+            case ".print":
+                await output.WriteAsync($"{string.Join(' ', words.Skip(1))}\n");
                 break;
             case ".shell":
                 EnsureSuccess(rest, ShellOutput.Run(rest));

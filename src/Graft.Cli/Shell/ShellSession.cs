@@ -58,6 +58,12 @@ internal sealed partial class ShellSession(
     /// <exception cref="FailureException">A statement or command failed. The rest of the line is not run.</exception>
     internal async Task ProcessLineAsync(string line, Func<string, bool>? confirm, CancellationToken cancellation)
     {
+        if (!IsPending && line.StartsWith('#'))
+        {
+            // A comment, as in sqlite3.
+            return;
+        }
+
         if (!IsPending && line.TrimStart().StartsWith('.'))
         {
             string command = line.Trim();
@@ -338,7 +344,7 @@ internal sealed partial class ShellSession(
         SqlAnswer response = await QueryAsync(sql, cancellation);
         if (
             response.FirstFailure?.Code == ResultCode.TooBig
-            && settings.Mode is ShellMode.Csv or ShellMode.Sheet
+            && settings is { Mode: ShellMode.Sheet } or { Mode: ShellMode.Csv, Separator: null }
             && !output.IsPaged
         )
         {

@@ -7,6 +7,9 @@ internal sealed class ShellSettings
 {
     internal ShellMode Mode { get; set; }
 
+    /// <summary>The column separator in list and CSV modes and for <c>.import</c>, or null for the default.</summary>
+    internal string? Separator { get; set; }
+
     internal bool HasHeaders { get; set; } = true;
 
     internal string NullText { get; set; } = "NULL";

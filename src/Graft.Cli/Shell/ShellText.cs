@@ -10,6 +10,13 @@ internal static class ShellText
     internal static string Of(SqlRows rows, ShellSettings settings) =>
         settings.Mode switch
         {
+            ShellMode.List => Separated(rows, settings, settings.Separator ?? "|", isQuoted: false),
+            ShellMode.Csv when settings.Separator is { } separator => Separated(
+                rows,
+                settings,
+                separator,
+                isQuoted: true
+            ),
             ShellMode.Csv or ShellMode.Sheet => RowsText.Csv(
                 rows,
                 settings.HasHeaders,
@@ -45,6 +52,24 @@ internal static class ShellText
                     + $"{Steps(all, step[0].Integer, $"{margin}{(at < steps.Length - 1 ? "|" : " ")}   ")}"
             )
         );
+    }
+
+    private static string Separated(SqlRows rows, ShellSettings settings, string separator, bool isQuoted)
+    {
+        IEnumerable<SqlValue[]> lines = settings.HasHeaders
+            ? Each(rows).Prepend([.. rows.Columns.Select(static column => SqlValue.FromText(column.Name))])
+            : Each(rows);
+        return string.Concat(
+            lines.Select(row => string.Join(separator, row.Select(Field)) + (isQuoted ? "\r\n" : "\n"))
+        );
+
+        string Field(SqlValue value)
+        {
+            string field = isQuoted ? ValueText.ForCsv(value, isForSheet: false) : Text(value, settings);
+            return isQuoted && field.Contains(separator, StringComparison.Ordinal) && !field.StartsWith('"')
+                ? $"\"{field}\""
+                : field;
+        }
     }
 
     private static string Grid(SqlRows rows, ShellSettings settings, bool isMarkdown)

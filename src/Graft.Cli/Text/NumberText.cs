@@ -13,6 +13,9 @@ internal static class NumberText
     private const int DigitsMax = 15;
     private const double PlainMin = 1e-4;
     private const double PlainMax = 1e15;
+
+    // The exact decimal form of a REAL never has more significant digits.
+    private const int PrintedDigitsMax = 767;
     private static readonly SearchValues<char> Plain = SearchValues.Create("0123456789.");
     private static readonly SearchValues<char> Written = SearchValues.Create("0123456789.,eE+-'\u00A0\u202F ");
 
@@ -73,22 +76,13 @@ internal static class NumberText
     }
 
     /// <summary>
-    /// Whether a decimal could be a version number, as 1.10 may follow 1.9. False for numbers with a minus sign, a
-    /// comma, or more than two digits on either side of the point.
+    /// Whether a decimal could be a version number, as 1.10 may follow 1.9. False for numbers with a minus sign,
+    /// or more than two digits on either side of the point.
     /// </summary>
     internal static bool CouldBeVersion(string text) =>
         text[0] != '-'
         && text.IndexOf('.', StringComparison.Ordinal) is (1 or 2) and var point
         && text.Length - point <= 3;
-
-    /// <summary>Whether SQLite can convert the string to a number, even one that would not round-trip.</summary>
-    internal static bool IsNumber(string text) =>
-        double.TryParse(
-            text,
-            NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
-            CultureInfo.InvariantCulture,
-            out _
-        ) && text.AsSpan().ContainsAnyInRange('0', '9');
 
     /// <summary>
     /// Whether a number would be rounded when stored: the number has more digits than a REAL preserves, and can't be
@@ -96,13 +90,25 @@ internal static class NumberText
     /// </summary>
     /// <param name="text">A number.</param>
     /// <param name="isReal">Whether the column stores only REAL values.</param>
-    internal static bool IsRounded(string text, bool isReal) =>
-        !(!isReal && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
-        && DigitsOf(text)
-            != DigitsOf(
-                double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)
-                    .ToString("R", CultureInfo.InvariantCulture)
+    internal static bool IsRounded(string text, bool isReal)
+    {
+        if (!isReal && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
+        {
+            return false;
+        }
+
+        double value = double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        (string Digits, long Exponent) written = DigitsOf(text);
+
+        // A program may print a REAL with more digits than necessary, such as 0.10000000000000001 for 0.1. The REAL
+        // then reproduces all of those digits.
+        return written != DigitsOf(value.ToString("R", CultureInfo.InvariantCulture))
+            && !(
+                text.AsSpan().ContainsAny(".eE")
+                && written.Digits.Length is > DigitsMax and <= PrintedDigitsMax
+                && written == DigitsOf(value.ToString($"E{written.Digits.Length - 1}", CultureInfo.InvariantCulture))
             );
+    }
 
     /// <summary>
     /// Whether a person would read the string as a number, in any notation: 007, 1.50, 12E3, 1,234.5, -3 %.

@@ -60,6 +60,26 @@ internal static class ImportVerb
         Description = "Skip this many lines at the top of the file, such as a title",
         HelpName = "count",
     };
+    private static readonly Option<string[]> Nulls = new("--null")
+    {
+        Description = "Import cells with exactly this text as NULL; may be repeated",
+        HelpName = "text",
+    };
+    private static readonly Option<string?> Decimal = Globals.Choice(
+        "--decimal",
+        null,
+        "The decimal separator of ambiguous numbers such as 1,234",
+        "point",
+        "comma"
+    );
+    private static readonly Option<bool> Round = new("--round")
+    {
+        Description = "Round numbers that have more digits than a REAL holds",
+    };
+    private static readonly Option<bool> ShortRows = new("--short-rows")
+    {
+        Description = "Accept a short row even if it looks like a footer or is cut off",
+    };
     private static readonly Option<string?> Skip = new("--skip")
     {
         Description = "Skip this many rows, to resume an earlier import",
@@ -75,14 +95,30 @@ internal static class ImportVerb
         var verb = new GraftVerb("import", "Import rows from a file into a table", VerbGroup.Safety)
         {
             Arguments = { Path, Table },
-            Options = { Format, Encoding, Separator, Header, Names, Types, NoQuotes, SkipLines, Skip, DryRun },
+            Options =
+            {
+                Format,
+                Encoding,
+                Separator,
+                Header,
+                Names,
+                Types,
+                Nulls,
+                Decimal,
+                Round,
+                ShortRows,
+                NoQuotes,
+                SkipLines,
+                Skip,
+                DryRun,
+            },
             Examples = ["graft import users.csv --dry-run", "graft import events.jsonl log", "graft import dump.sql"],
             Remarks =
             [
                 "The command detects and prints the encoding, the separator, and the column names",
-                "and types. Use flags to override them. Prices (12, 99.90) are stored as numbers,",
-                "including those with a decimal comma in a semicolon-separated file. Codes (007)",
-                "and versions (1.9, 1.10) are stored as text.",
+                "and types. Use flags to override them. 99.90, 1.5e3, 1,234.50 and 1.234,50 are",
+                "stored as numbers, and markers such as N/A among numbers as NULL. Codes (007)",
+                "and versions (1.9, 1.10) are stored as text. A note explains each such choice.",
                 "A file that can't be stored as written is rejected before anything is sent.",
                 "Rows are committed in batches of half a megabyte. If the import stops early, it",
                 "prints a command that resumes the import.",
@@ -287,9 +323,19 @@ internal static class ImportVerb
         var file = RowFile.Read(source, format, ReadOptions(run, usualSeparator, existingColumns));
         var target = ImportTarget.Of(file, table, existingColumns, types);
         string plan = Describe(file, source.Path, target);
+        string[] notes = [.. file.Notes, .. target.Notes];
         if (run.Typed.GetValue(DryRun))
         {
-            await ReportAsync(run, "ImportPlan", source.Path, table, file.Rows, null, $"{plan}nothing was changed\n");
+            await ReportAsync(
+                run,
+                "ImportPlan",
+                source.Path,
+                table,
+                file.Rows,
+                null,
+                $"{plan}nothing was changed\n",
+                notes
+            );
             return 0;
         }
 
@@ -322,7 +368,8 @@ internal static class ImportVerb
             import.Done,
             import,
             $"{Words.Count(import.Done - skip, "row")} imported into {table} in "
-                + $"{Words.Count(import.Requests, "request")}\n"
+                + $"{Words.Count(import.Requests, "request")}\n",
+            notes
         );
         return 0;
     }
@@ -361,6 +408,16 @@ internal static class ImportVerb
                 ',',
                 StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
             ),
+            Nulls = run.Typed.GetValue(Nulls) ?? [],
+            HasDecimalComma = run.Typed.GetValue(Decimal) switch
+            {
+                null => null,
+                "point" or "." => false,
+                "comma" or "," => true,
+                var other => throw Failure.Usage($"--decimal: expected point or comma, found '{other}'"),
+            },
+            AllowsRounding = run.Typed.GetValue(Round),
+            AllowsShortRows = run.Typed.GetValue(ShortRows),
             ExistingColumns = existingColumns,
         };
     }
@@ -385,14 +442,27 @@ internal static class ImportVerb
             new[] { "graft import", ShellWord.Of(path) }
                 .Concat(table is null ? [] : [ShellWord.Of(table)])
                 .Concat(
-                    new Option[] { Format, Encoding, Separator, Header, Names, Types, NoQuotes, SkipLines }.SelectMany(
-                        option =>
-                            run.Typed.GetResult(option) is { Implicit: false } result
-                                ? result
-                                    .Tokens.Select(static token => ShellWord.Of(token.Value))
-                                    .SelectMany(value => new[] { option.Name, value })
-                                    .DefaultIfEmpty(option.Name)
-                                : []
+                    new Option[]
+                    {
+                        Format,
+                        Encoding,
+                        Separator,
+                        Header,
+                        Names,
+                        Types,
+                        Nulls,
+                        Decimal,
+                        Round,
+                        ShortRows,
+                        NoQuotes,
+                        SkipLines,
+                    }.SelectMany(option =>
+                        run.Typed.GetResult(option) is { Implicit: false } result
+                            ? result
+                                .Tokens.Select(static token => ShellWord.Of(token.Value))
+                                .SelectMany(value => new[] { option.Name, value })
+                                .DefaultIfEmpty(option.Name)
+                            : []
                     )
                 )
                 .Concat(run.HasHeader ? [] : ["--no-header"])
@@ -469,7 +539,8 @@ internal static class ImportVerb
         string? table,
         long count,
         ImportRun? import,
-        string text
+        string text,
+        string[]? notes = null
     ) =>
         run.Terminal.Out.WriteAsync(
             !run.IsJson
@@ -489,6 +560,13 @@ internal static class ImportVerb
                     {
                         json.WriteNumber("requests", import.Requests);
                         json.WriteNumber("index", import.Index);
+                    }
+
+                    if (notes is [_, ..])
+                    {
+                        json.WriteStartArray("notes");
+                        Array.ForEach(notes, json.WriteStringValue);
+                        json.WriteEndArray();
                     }
                 })
         );

@@ -114,11 +114,22 @@ public sealed class DatabaseFile : IDisposable
             // Without a journal, ROLLBACK is undefined (https://sqlite.org/pragma.html#pragma_journal_mode), and a dump
             // of a corrupt database ends with one.
             connection.Execute("PRAGMA journal_mode=MEMORY; PRAGMA synchronous=OFF");
+
+            // Scripts are written for the sqlite3 shell, where foreign keys are off by default. An export of Cloudflare
+            // D1 doesn't turn them off, and may fill a table before it creates the referenced table.
+            connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
             {
-                connection.Execute(statement);
+                // A dump clears sqlite_sequence even if no remaining table uses AUTOINCREMENT and thereby creates it.
+                if (
+                    !statement.Trim(" \r\n"u8).SequenceEqual("DELETE FROM sqlite_sequence;"u8)
+                    || connection.Scalar("SELECT count(*) FROM sqlite_master WHERE name='sqlite_sequence'") != "0"
+                )
+                {
+                    connection.Execute(statement);
+                }
             }
 
             if (!connection.IsAutocommit)

@@ -1,0 +1,180 @@
+using System.Globalization;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>How a file's column is stored in a table's column: the conversion, and the notes that explain it.</summary>
+/// <param name="column">The table's column.</param>
+/// <param name="guess">The file's column.</param>
+/// <param name="isNew">Whether the import creates the table.</param>
+/// <param name="isSpecified">Whether the user specified the type.</param>
+internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isNew, bool isSpecified)
+{
+    // SQLite converts a number of up to this many characters exactly, but may miss the last bit of a longer one.
+    private const int LongestExact = 15;
+
+    private readonly NumberStats _stats = guess.Stats;
+
+    // Whether numbers are converted to SQLite's notation.
+    private readonly bool _takesNumbers =
+        column.IsForNumbers || (column.IsNumeric && guess.Stats.HasDecimalComma && guess.Type != "TEXT");
+
+    // Whether markers such as N/A become NULL. JSON integers next to JSON reals get a column without a type.
+    private readonly bool _dropsMarkers =
+        column.IsForNumbers
+        || (isNew && column.Type.Length == 0 && guess is { HasTypedNumbers: true, TypedText: null });
+
+    private string TypeFlag => $"--type {ShellWord.Of(column.Name)}";
+
+    private bool IsInferred => isNew && !isSpecified;
+
+    private FileCell? Rounded =>
+        !column.IsNumeric ? null
+        : column.IsReal ? _stats.RoundedAsReal
+        : _stats.Rounded;
+
+    /// <summary>Converts a value from the file.</summary>
+    internal SqlValue Convert(SqlValue value)
+    {
+        if (value.Kind != SqlValueKind.Text || !(_takesNumbers || _dropsMarkers))
+        {
+            return value;
+        }
+
+        string text = value.Text;
+        if (_stats.Numbers == 0 || WrittenNumber.Parse(text, _stats.HasDecimalComma) is not { } number)
+        {
+            return _dropsMarkers && (MissingValue.IsMarker(text) || (text.Length == 0 && isSpecified))
+                ? SqlValue.Null
+                : value;
+        }
+
+        return number.HasExponent || (number.HasFraction && number.Text.Length > LongestExact)
+            ? SqlValue.FromReal(double.Parse(number.Text, NumberStyles.Float, CultureInfo.InvariantCulture))
+            : SqlValue.FromText(number.Text);
+    }
+
+    /// <summary>Rejects values that would be rounded or misread without the user's consent.</summary>
+    /// <exception cref="FailureException">There is such a value.</exception>
+    internal void Validate()
+    {
+        if (column.IsGenerated)
+        {
+            return;
+        }
+
+        // A user who asks for REAL expects long fractions to be rounded, but not IDs.
+        FileCell? refused =
+            !isSpecified || Rounded is null ? Rounded
+            : column.IsReal ? _stats.LongInteger
+            : _stats.OversizedInteger;
+        if (refused is { } rounded && !guess.AllowsRounding)
+        {
+            throw Refused(
+                $"line {Words.Number(rounded.Line)}: {rounded.Text} would be rounded in column {column.Name}, which is "
+                    + column.Type,
+                "use a TEXT column to keep all digits, or --round to accept the rounding"
+            );
+        }
+
+        if (_takesNumbers && guess is { NeedsDecimalFlag: true, IsAmbiguous: true } && _stats.Separated is { } cell)
+        {
+            throw Refused(
+                $"line {Words.Number(cell.Line)}: {cell.Text} in column {column.Name} is ambiguous",
+                "use --decimal point if the comma separates thousands, or --decimal comma if it separates decimals"
+            );
+        }
+    }
+
+    /// <summary>Explains which values change, or which cell keeps the column from being numeric.</summary>
+    internal IEnumerable<string?> Explain()
+    {
+        string name = column.Name;
+        string keep = IsInferred ? $"; use {TypeFlag}=TEXT to keep the values as written" : "";
+        if (_dropsMarkers && guess.Marker is { } marker)
+        {
+            yield return $"{name} is numeric, so {marker} "
+                + (guess.Markers == 1 ? "is" : $"and {Words.Count(guess.Markers - 1, "similar cell")} are")
+                + $" imported as NULL{keep}";
+        }
+
+        if (guess is { HasTypedNumbers: true, TypedText: { } text } && (IsInferred || column.IsForNumbers))
+        {
+            yield return $"{name} mixes numbers with text such as {text}, which doesn't compare as a number"
+                + (
+                    NumberText.LooksLikeNumber(text.Text) ? $"; use {TypeFlag}=NUMERIC to convert it" : NullAdvice(text)
+                );
+        }
+
+        if (!column.IsNumeric)
+        {
+            yield return IsInferred && column.Type == "TEXT" ? ExplainText() : null;
+            yield break;
+        }
+
+        if (_takesNumbers && _stats.Other is { } other)
+        {
+            yield return $"{name} is {column.Type}, but {other} is not a number, and is passed to SQLite as text"
+                + NullAdvice(other);
+        }
+
+        if (Rounded is { } rounded)
+        {
+            yield return $"{name} is {column.Type}, so {rounded} is rounded to about 16 digits";
+        }
+        else if (_takesNumbers && guess.IsAmbiguous && _stats.Separated is { } cell)
+        {
+            yield return $"{name} is {column.Type}, and {cell} is read as "
+                + $"{WrittenNumber.Parse(cell.Text, _stats.HasDecimalComma)?.Text}; "
+                + $"use --decimal {(_stats.HasDecimalComma ? "point" : "comma")} if that is wrong";
+        }
+        else if (_stats.Changed is { Text: var changed } && (_takesNumbers || !_stats.HasComma))
+        {
+            yield return $"{name} is {column.Type}, so {changed} is stored as a number"
+                + (
+                    IsInferred && _stats.Versions is var (first, second)
+                        ? (
+                            first == second
+                                ? $". {first} could be a version"
+                                : $". {first} and {second} could be versions"
+                        ) + $": use {TypeFlag}=TEXT to keep the values as written"
+                        : keep
+                );
+        }
+    }
+
+    private string? ExplainText()
+    {
+        string start = $"{column.Name} is TEXT, because";
+        if (_stats.Other is { } other)
+        {
+            bool isAmount = guess.IsNumeric && other.Text.AsSpan().ContainsAny("$\u20AC\u00A3%");
+            return _stats.Numbers >= _stats.Others || isAmount
+                ? $"{start} {other} is not a number"
+                    + (
+                        isAmount
+                            ? "; remove currency and percent signs from the file to store numbers"
+                            : NullAdvice(other)
+                    )
+                : null;
+        }
+
+        return _stats.Code is { } code
+                ? $"{start} {code.Text} would change if stored as a number; use {TypeFlag}=NUMERIC to store numbers"
+            : guess.NeedsDecimalFlag && _stats.Separated is { } cell
+                ? guess.IsAmbiguous
+                        ? $"{start} {cell} is ambiguous; use --decimal point or --decimal comma to store numbers"
+                    : $"{start} {cell} is a number only with a decimal comma; use --decimal comma to store numbers"
+            : _stats.Rounded is { } rounded
+                ? $"{start} {rounded} would be rounded; use {TypeFlag}=REAL or --round to store numbers"
+            : null;
+    }
+
+    private static string NullAdvice(FileCell cell) =>
+        cell.Text.Length > 40 || cell.Text.Any(char.IsControl)
+            ? "; use --null TEXT to import such cells as NULL"
+            : $"; use --null {ShellWord.Of(cell.Text)} to import such cells as NULL";
+
+    private static FailureException Refused(string message, string advice) =>
+        new(new Failure(FailureCode.Refused, message) { Facts = [advice], Outcome = Outcome.NotApplied });
+}

@@ -1,0 +1,96 @@
+using System.Globalization;
+
+namespace Graft.Cli;
+
+/// <summary>A number as people write it, with a decimal point or comma and optional thousands separators.</summary>
+/// <param name="Text">The number in SQLite's notation.</param>
+/// <param name="HasFraction">Whether it has a decimal separator.</param>
+/// <param name="HasExponent">Whether it has an exponent.</param>
+/// <param name="IsGrouped">Whether it has thousands separators.</param>
+/// <param name="Doubt">The reason to think that the cell is an identifier and not a quantity.</param>
+internal readonly record struct WrittenNumber(
+    string Text,
+    bool HasFraction,
+    bool HasExponent,
+    bool IsGrouped,
+    WrittenNumber.Resemblance Doubt
+)
+{
+    internal enum Resemblance
+    {
+        None,
+
+        /// <summary>Such as +49, 12E3 or 555 123 456: a number only if the column has values with a fraction.</summary>
+        PossibleCode,
+
+        /// <summary>Such as 007, 192.168.100.200, or an integer beyond 64 bits.</summary>
+        Code,
+    }
+
+    internal bool IsInteger => !HasFraction && !HasExponent;
+
+    /// <summary>Parses a cell, or returns null if the cell isn't a number.</summary>
+    /// <param name="cell">The cell.</param>
+    /// <param name="hasDecimalComma">Whether a comma separates the decimals. If so, points may group digits.</param>
+    internal static WrittenNumber? Parse(string cell, bool hasDecimalComma)
+    {
+        ReadOnlySpan<char> rest = cell.AsSpan().Trim();
+        char sign = rest is ['+' or '-' or '\u2212', ..] ? rest[0] : '\0';
+        rest = rest[(sign == '\0' ? 0 : 1)..];
+        if (rest is not [(>= '0' and <= '9') or '.' or ',', ..])
+        {
+            return null;
+        }
+
+        int e = rest.IndexOfAny('e', 'E');
+        ReadOnlySpan<char> exponent = e < 0 ? [] : rest[(e + 1)..];
+        ReadOnlySpan<char> power = exponent is ['+' or '-', ..] ? exponent[1..] : exponent;
+        rest = e < 0 ? rest : rest[..e];
+        int mark = rest.IndexOf(hasDecimalComma ? ',' : '.');
+        ReadOnlySpan<char> whole = mark < 0 ? rest : rest[..mark];
+        ReadOnlySpan<char> fraction = mark < 0 ? [] : rest[(mark + 1)..];
+        char group = whole.IndexOfAnyExceptInRange('0', '9') is >= 0 and var at ? whole[at] : '\0';
+        if (
+            whole.Length + fraction.Length == 0
+            || fraction.ContainsAnyExceptInRange('0', '9')
+            || (e >= 0 && (power.IsEmpty || power.ContainsAnyExceptInRange('0', '9')))
+            || (whole.ContainsAnyExceptInRange('0', '9') && !HasThousands(whole, group))
+        )
+        {
+            return null;
+        }
+
+        string digits =
+            group == '\0' ? whole.ToString() : whole.ToString().Replace($"{group}", "", StringComparison.Ordinal);
+        string text = string.Concat(sign is '\0' or '+' ? "" : "-", digits, mark < 0 ? "" : ".", fraction);
+        text = e < 0 ? text : string.Concat(text, "e", exponent);
+        bool isInteger = mark < 0 && e < 0;
+        Resemblance doubt =
+            whole is ['0', _, ..]
+            || (isInteger && !long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
+            || (isInteger && whole.Count('.') == 3 && System.Net.IPAddress.TryParse(whole, out _))
+                ? Resemblance.Code
+            : (isInteger && (sign == '+' || group == ' '))
+            || (mark < 0 && e >= 0 && power.Length == exponent.Length && (whole.Length > 1 || power.Length > 2))
+                ? Resemblance.PossibleCode
+            : Resemblance.None;
+        return new WrittenNumber(text, mark >= 0, e >= 0, group != '\0', doubt);
+    }
+
+    // The last group has three digits. The groups in the middle have three each, or two each as in India: 12,34,567.
+    private static bool HasThousands(ReadOnlySpan<char> whole, char separator)
+    {
+        if (separator is not (',' or '.' or '\'' or '\u2019' or ' ' or '\u00A0' or '\u202F' or '\u2009'))
+        {
+            return false;
+        }
+
+        string[] groups = whole.ToString().Split(separator);
+        int size = separator == ',' && groups is [_, { Length: 2 }, _, ..] ? 2 : 3;
+        return Array.TrueForAll(groups, static digits => !digits.AsSpan().ContainsAnyExceptInRange('0', '9'))
+            && groups[0] is [not '0', ..]
+            && groups[0].Length <= size
+            && groups[^1].Length == 3
+            && Array.TrueForAll(groups[1..^1], digits => digits.Length == size);
+    }
+}
