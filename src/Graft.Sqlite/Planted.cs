@@ -22,4 +22,7 @@ internal static partial class Planted
     internal const bool ForkSeesLaterCommits = Id == nameof(ForkSeesLaterCommits); // section 16
     internal const bool DirtyForkReused = Id == nameof(DirtyForkReused); // section 16
     internal const bool ImageSeesLaterCommits = Id == nameof(ImageSeesLaterCommits); // section 10
+    internal const bool ChangesOutliveRollback = Id == nameof(ChangesOutliveRollback); // row-changes.md, R1
+    internal const bool ExpiredChangesSkipped = Id == nameof(ExpiredChangesSkipped); // row-changes.md, R4
+    internal const bool WaiterPassesItsChange = Id == nameof(WaiterPassesItsChange); // row-changes.md, R6
 }

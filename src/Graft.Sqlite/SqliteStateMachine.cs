@@ -298,6 +298,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             return await Remote.HandleAsync(own[2..], asker, user, cancellation);
         }
 
+        if (ChangeQuery.Is(own.Span))
+        {
+            return await AnswerSubscriberAsync(own, asker, user, cancellation);
+        }
+
         if (!SqlQueryCodec.IsForAccounts(query.Span))
         {
             return await _services.Queries.RunAsync(SqlQueryCodec.ForReader(query, asker), cancellation);
@@ -391,6 +396,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
         _disposed = true;
         Abandon();
+        _services.Changes.Copies.Close();
         await EndTransactionsAsync();
         if (_reexecutor is not null)
         {

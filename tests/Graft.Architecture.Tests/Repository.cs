@@ -302,7 +302,7 @@ internal static class Repository
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
         ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],
-        ["Graft.Sql"] = ["Values", "Syntax", "TimeZones", "Accounts", "Results", "Commands", "Calls"],
+        ["Graft.Sql"] = ["Values", "Syntax", "TimeZones", "Accounts", "Results", "Commands", "Calls", "Changes"],
         ["Graft.Sqlite"] =
         [
             "Files",
@@ -321,12 +321,14 @@ internal static class Repository
             "Determinism",
             "RowIds",
             "Effects",
+            "Capture",
             "Writer",
             "Proposing",
             "Exports",
             "Integrity",
             "Encodings",
             "Queries",
+            "Subscriptions",
             "Snapshots",
             "Loading",
             "Undo",

@@ -89,7 +89,7 @@ public sealed class SqlWireFuzzTests
     [InlineData("010104" + "01" + "8002" + "01" + "0141" + "8100", "how many rows")]
     [InlineData("010100" + "01" + "ff01" + "00", "a limit for the answer from 256")]
     [InlineData("0201", "version 2")]
-    [InlineData("0113", "kind 19")]
+    [InlineData("013f", "kind 63")]
     public void A_malformed_command_names_the_invalid_field(string command, string what)
     {
         SqlFormatException refused = Assert.Throws<SqlFormatException>(() =>
@@ -97,7 +97,7 @@ public sealed class SqlWireFuzzTests
         );
 
         Assert.Contains(what, refused.Message, StringComparison.Ordinal);
-        Assert.Equal(what is "version 2" or "kind 19", refused.IsUnknown);
+        Assert.Equal(what is "version 2" or "kind 63", refused.IsUnknown);
     }
 
     private static void EachCut(byte[] bytes, Func<ReadOnlyMemory<byte>, object?> read)

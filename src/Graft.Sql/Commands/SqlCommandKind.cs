@@ -55,6 +55,12 @@ internal enum SqlCommandKind : byte
     /// <summary>Switches the cluster from statement replication to effects replication.</summary>
     Switch = 18,
 
+    /// <summary>Turns row changes on or off, or changes their retention.</summary>
+    ChangeRetention = 19,
+
+    /// <summary>Deletes the row changes that have exceeded their retention.</summary>
+    ExpireChanges = 20,
+
     /// <summary>
     /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is
     /// removed before the kind is read, so the value is outside the range of the other kinds.

@@ -14,6 +14,8 @@ internal static class SqlQueryCodec
     // A call of an interactive transaction (RemoteCall).
     private const byte Transaction = 5;
 
+    // Kind 6 is a ChangeQuery.
+
     // The largest value that fits in a TimeSpan.
     private const long MillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
 

@@ -59,6 +59,10 @@ public static class SqlWire
     internal static byte[] EncodeDropTableCascade(bool isOn) =>
         [SqlFormat.Version, (byte)SqlCommandKind.DropTableCascade, isOn ? (byte)1 : (byte)0];
 
+    /// <inheritdoc cref="ChangeRetention.EncodeCommand"/>
+    internal static byte[] EncodeChangeRetention(ChangeRetention? retention) =>
+        ChangeRetention.EncodeCommand(retention);
+
     /// <summary>Encodes a query for all accounts. Decode the result with <see cref="DecodeAccounts"/>.</summary>
     public static byte[] EncodeAccountsQuery() => SqlQueryCodec.EncodeAccounts();
 
@@ -111,6 +115,8 @@ public static class SqlWire
                     or SqlCommandKind.TimeZone
                     or SqlCommandKind.DropTableCascade
                     or SqlCommandKind.Switch
+                    or SqlCommandKind.ChangeRetention
+                    or SqlCommandKind.ExpireChanges
         );
 
     /// <summary>Returns whether a command changes accounts.</summary>
@@ -293,6 +299,10 @@ public static class SqlWire
                 SqlCommandKind.Agree => "set initial SQLite version",
                 SqlCommandKind.Offer => "announce a node's SQLite version",
                 SqlCommandKind.Switch => "switch to effects replication",
+                SqlCommandKind.ChangeRetention => body.IsEmpty
+                    ? "turn row changes off"
+                    : "set retention of row changes",
+                SqlCommandKind.ExpireChanges => "delete expired row changes",
                 SqlCommandKind.Renew => "switch SQLite version",
                 SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
                     + (isFirst ? " unless already set" : ""),

@@ -90,7 +90,11 @@ internal sealed partial class BatchTransaction
         }
 
         Engine successor = engineConfig.Successor(next);
-        if (successor.OnlyHasNewerRulesThan(engineConfig.Current))
+        if (session.Capture is not null && PreUpdateApi.WhyUnsupported(successor.Library) is { } unsupported)
+        {
+            error = $"{unsupported}; turn row changes off first";
+        }
+        else if (successor.OnlyHasNewerRulesThan(engineConfig.Current))
         {
             error = SwitchEngine(successor, next);
         }

@@ -96,6 +96,8 @@ internal sealed partial class BatchTransaction(
                 : kind == SqlCommandKind.TimeZone ? ChangeTimeZone(body)
                 : kind == SqlCommandKind.DropTableCascade ? ChangeDropTableCascade(body)
                 : kind == SqlCommandKind.Switch ? Switch(body)
+                : kind == SqlCommandKind.ChangeRetention ? SetChangeRetention(body, at)
+                : kind == SqlCommandKind.ExpireChanges ? ExpireChanges(body, at)
                 : kind == SqlCommandKind.Offer ? Offer(body)
                 : kind == SqlCommandKind.Renew ? Renew(body)
                 : kind == SqlCommandKind.LoadRun ? RunLoaded(body, at)

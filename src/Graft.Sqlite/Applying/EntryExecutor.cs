@@ -499,6 +499,10 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         string message = code == ResultCode.Done ? "" : session.Connection.Message;
         mark = _calls.ChunkStart ?? mark;
         _changes = !isShown || session.Changes != 0 || Counts(statement, traits) ? session.Changes : _changes;
+        if (code == ResultCode.Done && traits.HasFlag(StatementTraits.ChangesSchema))
+        {
+            session.Capture?.RecordSchemaStatement(statement.Sql);
+        }
 
         // An FTS3 index creates a table on its first merge command. Nodes that start afterwards see that table.
         _schemaStale |=

@@ -102,6 +102,9 @@ internal readonly ref struct SqlEffects
     /// <summary>Reports the highest rowid inserted into each table, and the tables with a rowid conflict.</summary>
     internal void ReportRowIds(IRowIdListener ids) => InsertedIds.Report(_rowIds, ids);
 
+    /// <inheritdoc cref="InsertedIds.ReportChanges"/>
+    internal void ReportChanges(Action<ReadOnlySpan<byte>, long> report) => InsertedIds.ReportChanges(_rowIds, report);
+
     internal static SqlFormatException Malformed(string reason) =>
         new($"The effects of a SQL command are malformed: {reason}.");
 

@@ -23,6 +23,8 @@ internal sealed class EffectsReplica : IReplica
     private readonly EffectsWriter _writer;
     private readonly SettingsLoader _settings;
     private readonly StructureCheck _structure;
+    private readonly ChangeNotifier _subscribers;
+    private readonly Action<ReadOnlySpan<byte>, long> _stageChange;
     private volatile OpenGeneration? _open;
     private volatile bool _canExecute = true;
 
@@ -50,6 +52,8 @@ internal sealed class EffectsReplica : IReplica
             }
         );
         _writer = new EffectsWriter(_store);
+        _subscribers = services.Changes.Notifier;
+        _stageChange = _subscribers.Stage;
         _settings = new SettingsLoader(services, _store, ReloadSettings);
         _structure = new StructureCheck(services, PinForCheck, () => _canExecute);
     }
@@ -127,6 +131,7 @@ internal sealed class EffectsReplica : IReplica
         );
         _services.Queries.RecentResults.Record(applied.At.Index, applied.Result.ToArray());
         _services.Transactions.RecordClock();
+        effects.ReportChanges(_stageChange);
         if (_open is { } open)
         {
             effects.ReportRowIds(open.Ids);
@@ -166,6 +171,9 @@ internal sealed class EffectsReplica : IReplica
             return OpenConnections(_settings.Load());
         });
 
+        _subscribers.RollBack();
+        _subscribers.WakeAll();
+
         // Queries wait while the readers are replaced, so the fsync comes afterwards.
         _store.Flush();
         CountFreePages();
@@ -175,11 +183,15 @@ internal sealed class EffectsReplica : IReplica
         }
     }
 
-    public bool TryLeaveOpen() => !LoadsSettings;
+    public bool TryLeaveOpen() => !LoadsSettings && !_subscribers.IsAwaited;
 
     public void Checkpoint() => _store.Flush();
 
-    public void RollBack() => _writer.RollBack();
+    public void RollBack()
+    {
+        _writer.RollBack();
+        _subscribers.RollBack();
+    }
 
     public IStateImage Capture() => new EffectsImage(PinForCheck(), _structure, _store, DeleteStatementFile);
 
@@ -199,6 +211,9 @@ internal sealed class EffectsReplica : IReplica
             throw;
         }
     }
+
+    /// <summary>Opens a reader on the newest version, whose pin the store may cancel. Thread-safe.</summary>
+    internal Reader OpenCancelableReader() => OnCurrentGeneration(static open => open.OpenReader(PinKind.Cancelable));
 
     public IStateDigest BeginDigest()
     {
@@ -282,6 +297,7 @@ internal sealed class EffectsReplica : IReplica
             // After a power loss, a node without a quorum must not accept credentials that had already been revoked.
             _store.Flush();
             ReloadSettings();
+            _subscribers.WakeAll();
         }
     }
 
@@ -290,6 +306,7 @@ internal sealed class EffectsReplica : IReplica
         bool changesSchema = _writer.Traits.HasFlag(EffectsTraits.ChangesSchema);
         _writer.Commit(commit);
         Generation.SchemaNumber += changesSchema ? 1 : 0;
+        _subscribers.Commit();
         CountFreePages();
     }
 

@@ -124,7 +124,8 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         services.Accounts.Read(connection);
         Current = new DatabaseSettings(
             Setting(connection, WriterSession.TimeZoneSetting) is { } zone ? SqlTimeZone.Parse(zone) : null,
-            Setting(connection, WriterSession.DropTableCascadeSetting) == "1"
+            Setting(connection, WriterSession.DropTableCascadeSetting) == "1",
+            ChangeTable.ReadRetention(connection)
         );
         config.Read(connection);
         pin.ThrowIfFailed();

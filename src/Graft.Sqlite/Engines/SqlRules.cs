@@ -507,7 +507,7 @@ internal sealed record SqlRules
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        AllowsEffects ? SqlCommandKind.Switch
+        AllowsEffects ? SqlCommandKind.ExpireChanges
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction
         : AgreesOnTimeZone ? SqlCommandKind.TimeZone

@@ -58,6 +58,15 @@ internal sealed class ExecutorConnection : IDisposable
     /// <summary>The transaction, which holds one command at a time.</summary>
     internal BatchTransaction Batch { get; }
 
+    /// <summary>Installs the hooks that capture row changes, if those are on. Call before the first command.</summary>
+    internal void CaptureChanges(PageScratch scratch)
+    {
+        if (ChangeTable.ReadRetention(Session.Connection) is { } retention)
+        {
+            Session.Capture = new ChangeCapture(Session.Connection, retention, scratch, Session.Names.Objects);
+        }
+    }
+
     /// <summary>Runs a command, and leaves its transaction open.</summary>
     /// <returns>The result.</returns>
     internal byte[] Apply(ReadOnlyMemory<byte> command, in AppliedAt at)

@@ -61,7 +61,7 @@ internal sealed partial class OverlayExecutor
         connection.Session.ThrowIfFileFailed();
         if (connection.Batch.HasIncoming)
         {
-            return Replace(kind, result, isInPlace: false);
+            return Replace(kind, result, at, isInPlace: false);
         }
 
         connection.Batch.Commit(static _ => { });

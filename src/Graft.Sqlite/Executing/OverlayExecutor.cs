@@ -107,20 +107,28 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             is SqlCommandKind.Accounts
                 or SqlCommandKind.TimeZone
                 or SqlCommandKind.DropTableCascade
+                or SqlCommandKind.ChangeRetention
                 or SqlCommandKind.Agree
                 or SqlCommandKind.Offer
                 or SqlCommandKind.Renew;
 
     private Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, SqlCommandKind kind, in AppliedAt at)
     {
-        ExecutorConnection connection = _connection ??= Open(_pages.Overlay);
+        if (_connection is not { } connection)
+        {
+            connection = _connection = Open(_pages.Overlay);
+            connection.CaptureChanges(_scratch);
+        }
+
         (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
         long schemaNumber = session.SchemaNumber;
+        List<(byte[], string?)>? rowIdRanges = null;
         _deltas.RowIds.Clear();
         if (kind == SqlCommandKind.Vacuum)
         {
             Files.Replacement.Clear();
             batch.VacuumTarget = TableShape.VacuumRenumbers(session.Connection) ? null : Files.Replacement.Path;
+            rowIdRanges = batch.VacuumTarget is null ? session.Capture?.ReadRowIdRanges() : null;
         }
         else if (kind == SqlCommandKind.LoadBegin)
         {
@@ -134,9 +142,15 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         InjectFault?.Invoke();
         if (batch.TakeVacuumed() || batch.HasIncoming)
         {
-            return Replace(kind, result, isInPlace: kind == SqlCommandKind.Vacuum && batch.VacuumTarget is null);
+            if (rowIdRanges is not null)
+            {
+                ResetRenumbered(session, rowIdRanges, id, at);
+            }
+
+            return Replace(kind, result, at, isInPlace: kind == SqlCommandKind.Vacuum && batch.VacuumTarget is null);
         }
 
+        StoreChanges(session, id, at);
         batch.Commit(static _ => { });
         session.Hooks.Leave();
         session.ThrowIfFileFailed();
@@ -157,6 +171,12 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             (ChangesSettings(kind) ? EffectsTraits.ChangesSettings : EffectsTraits.None)
             | (session.SchemaNumber != schemaNumber ? EffectsTraits.ChangesSchema : EffectsTraits.None)
             | (connection.EngineConfig.TakeRefusal() ? EffectsTraits.RejectsEngine : EffectsTraits.None);
+        if (kind == SqlCommandKind.ChangeRetention)
+        {
+            // Hooks are installed when a connection opens.
+            CloseConnection();
+        }
+
         return _deltas.Write(id, result, traits) with
         {
             OmitsCommand = kind == SqlCommandKind.LoadPiece && IsBinaryChunk(command),
@@ -211,8 +231,13 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         return pages.Open();
     }
 
-    private Execution Replace(SqlCommandKind kind, byte[] result, bool isInPlace)
+    private Execution Replace(SqlCommandKind kind, byte[] result, in AppliedAt at, bool isInPlace)
     {
+        if (kind == SqlCommandKind.LoadEnd)
+        {
+            RestartChanges(_connection!.Session, at);
+        }
+
         BlockHashes? written = kind == SqlCommandKind.Vacuum ? _writerPages!.CopyHashes : null;
         CloseConnection();
         if (isInPlace)

@@ -538,7 +538,9 @@ internal sealed unsafe class SqliteLibrary
     private static string Option(nint get, int position) =>
         Text(((delegate* unmanaged[Cdecl]<int, byte*>)get)(position));
 
-    private nint Export(string name) =>
+    /// <summary>Returns the address of a function.</summary>
+    /// <exception cref="SqliteLibraryException">The library lacks the function.</exception>
+    internal nint Export(string name) =>
         NativeLibrary.TryGetExport(_handle, name, out nint address)
             ? address
             : throw new SqliteLibraryException(

@@ -23,7 +23,13 @@ internal static class DiskFullCommandFilter
                 : !isDiskFull
                     || (
                         command.Length <= CommandBytesMax
-                        && (kind == SqlCommandKind.Accounts || (kind == SqlCommandKind.Statements && FreesSpace(body)))
+                        && (
+                            kind
+                                is SqlCommandKind.Accounts
+                                    or SqlCommandKind.ChangeRetention
+                                    or SqlCommandKind.ExpireChanges
+                            || (kind == SqlCommandKind.Statements && FreesSpace(body))
+                        )
                     );
         }
         catch (SqlFormatException)

@@ -58,6 +58,26 @@ internal sealed class QueryService(
         return description;
     }
 
+    /// <summary>Runs Graft's own short queries on one snapshot, without any authorization.</summary>
+    /// <exception cref="SqliteException">The database could not be read.</exception>
+    /// <exception cref="OperationCanceledException">The wait for a reader was canceled.</exception>
+    internal async ValueTask ReadInternalAsync(
+        QueryPrincipal asker,
+        Action<SqliteConnection> read,
+        CancellationToken cancellation
+    )
+    {
+        for (bool hasRun = false; !hasRun; )
+        {
+            (ReaderPool pool, Reader reader) = await readers().TakeAsync(asker, isStream: false, cancellation);
+            await UseAsync(pool, reader, user: null, () =>
+            {
+                hasRun = true;
+                read(reader.Connection);
+            });
+        }
+    }
+
     /// <inheritdoc cref="SqliteStateMachine.StreamAsync"/>
     internal async IAsyncEnumerable<SqlAnswer> StreamAsync(
         SqlQuery query,
@@ -170,7 +190,8 @@ internal sealed class QueryService(
             reader.End();
             isReusable = true;
         }
-        catch (Exception exception) when (exception is OperationCanceledException or SqlFormatException)
+        catch (Exception exception)
+            when (exception is OperationCanceledException or SqlFormatException or ChangeStreamException)
         {
             // The reader is still usable.
             reader.End();

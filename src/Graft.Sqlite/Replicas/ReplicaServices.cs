@@ -48,6 +48,7 @@ internal sealed class ReplicaServices
         {
             Failed = Suspect,
         };
+        Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
     }
 
     internal static InvalidOperationException NotOpen => new("The database isn't open.");
@@ -68,6 +69,8 @@ internal sealed class ReplicaServices
     internal QueryService Queries { get; }
 
     internal TransactionManager Transactions { get; }
+
+    internal ChangeService Changes { get; }
 
     /// <summary>Reports a problem to the operator, from any thread. Null unless a node drives the machine.</summary>
     internal Action<string>? Alarm { get; set; }

@@ -12,8 +12,14 @@ namespace Graft.Sqlite;
 /// <param name="bytesMax">The limit for all records combined.</param>
 internal sealed class InsertedIds(int bytesMax) : IRowIdListener
 {
+    /// <summary>The number of tables with row changes beyond which they aren't listed.</summary>
+    internal const int ChangedTablesMax = 16;
+
     private const byte Insert = 0;
     private const byte Conflict = 1;
+
+    // Has the position in the stream of row changes in place of a rowid. An empty name means any table.
+    private const byte Changed = 2;
 
     // A record is its kind, the length of the table's name, the rowid, and the name.
     private const int RowIdAt = 2;
@@ -27,7 +33,7 @@ internal sealed class InsertedIds(int bytesMax) : IRowIdListener
     /// <summary>Returns whether the bytes are a sequence of whole records.</summary>
     internal static bool AreValid(ReadOnlySpan<byte> records)
     {
-        while (records is [Insert or Conflict, var nameBytes, ..] && records.Length >= NameAt + nameBytes)
+        while (records is [Insert or Conflict or Changed, var nameBytes, ..] && records.Length >= NameAt + nameBytes)
         {
             records = records[(NameAt + nameBytes)..];
         }
@@ -45,10 +51,43 @@ internal sealed class InsertedIds(int bytesMax) : IRowIdListener
             {
                 listener.RecordApplied(table, BinaryPrimitives.ReadInt64LittleEndian(records[RowIdAt..]));
             }
-            else
+            else if (records[0] == Conflict)
             {
                 listener.RecordConflict(NameText.Of(table));
             }
+        }
+    }
+
+    /// <summary>Passes each table that has row changes to a callback, with the transaction's position.</summary>
+    internal static void ReportChanges(ReadOnlySpan<byte> records, Action<ReadOnlySpan<byte>, long> report)
+    {
+        for (; !records.IsEmpty; records = records[(NameAt + records[1])..])
+        {
+            if (records[0] == Changed)
+            {
+                report(records.Slice(NameAt, records[1]), BinaryPrimitives.ReadInt64LittleEndian(records[RowIdAt..]));
+            }
+        }
+    }
+
+    /// <summary>Records the tables that have row changes. Subscribers rely on this, so it is never omitted.</summary>
+    /// <param name="position">The transaction's position in the stream of row changes.</param>
+    /// <param name="tables">The names of the tables; null for any table.</param>
+    internal void RecordChanges(long position, IReadOnlyList<byte[]>? tables)
+    {
+        int start = _length;
+        bool isListed = tables is not null;
+        for (int i = 0; isListed && i < tables!.Count; i++)
+        {
+            int before = _length;
+            Record(Changed, tables[i], position);
+            isListed = _length > before;
+        }
+
+        if (!isListed)
+        {
+            _length = start + NameAt <= _records.Length ? start : 0;
+            Record(Changed, [], position);
         }
     }
 

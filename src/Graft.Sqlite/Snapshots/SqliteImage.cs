@@ -58,7 +58,9 @@ internal sealed class SqliteImage(
     /// <param name="image">The destination stream.</param>
     /// <param name="change">Modifies the private copy.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    /// <param name="vacuum">Whether to omit free pages.</param>
+    /// <param name="vacuum">
+    /// Whether to omit free pages. They are always omitted if they may contain expired row changes.
+    /// </param>
     internal async ValueTask WriteAsync(
         Stream image,
         Action<SqliteConnection> change,
@@ -68,7 +70,7 @@ internal sealed class SqliteImage(
     {
         Reader open = _reader ?? throw new ObjectDisposedException(nameof(SqliteImage));
         string copy = files.NewImage();
-        string written = vacuum ? files.NewImage() : copy;
+        string written = copy;
         try
         {
             await open.Worker.RunAsync(() =>
@@ -77,9 +79,11 @@ internal sealed class SqliteImage(
                 try
                 {
                     DatabaseCopy.Copy(open.Connection, target, cancellation);
+                    vacuum |= ChangeTable.WasEverOn(target);
                     change(target);
                     if (vacuum)
                     {
+                        written = files.NewImage();
                         OwnPages.Copy(target, written);
                     }
                 }

@@ -19,7 +19,8 @@ internal sealed class WriterSession : IDisposable
     /// cascade.
     /// </remarks>
     internal const string WithoutOwnTables =
-        "PRAGMA foreign_keys=OFF; DROP TABLE _graft_row; DROP TABLE _graft_setting; DROP TABLE _graft_load;";
+        "PRAGMA foreign_keys=OFF; DROP TABLE _graft_row; DROP TABLE _graft_setting; DROP TABLE _graft_load;"
+        + " DROP TABLE IF EXISTS _graft_change;";
 
     /// <summary>
     /// The name of the setting that stores the agreed time zone. It is included in snapshots but not in backups.
@@ -42,8 +43,7 @@ internal sealed class WriterSession : IDisposable
 
     private readonly List<SqliteStatement> _own = [];
     private readonly Savepoint _reload;
-    private HashSet<string>? _triggers;
-    private TriggerGraph? _triggerGraph;
+    private (HashSet<string>? Names, TriggerGraph? Graph) _triggers;
 #pragma warning disable CA2213 // Disposed with the rest of _own.
     private readonly (SqliteStatement Begin, SqliteStatement Commit, SqliteStatement Rollback) _batch;
     private readonly (SqliteStatement DeleteNone, SqliteStatement Set, SqliteStatement Delete) _row;
@@ -149,7 +149,7 @@ internal sealed class WriterSession : IDisposable
     internal SchemaNames Names { get; private set; } = SchemaNames.Empty;
 
     /// <summary>The graph of which triggers fire which others, built on first use after each schema change.</summary>
-    internal TriggerGraph TriggerGraph => _triggerGraph ??= new TriggerGraph(Names.Objects, Costs);
+    internal TriggerGraph TriggerGraph => _triggers.Graph ??= new TriggerGraph(Names.Objects, Costs);
 
     /// <summary>The savepoint around an entry.</summary>
     internal Savepoint Entry { get; }
@@ -164,6 +164,9 @@ internal sealed class WriterSession : IDisposable
 
     /// <summary>The limit on dirty pages in memory; null to keep as many as fit in SQLite's cache.</summary>
     internal ChangedPages? Pages { get; init; }
+
+    /// <summary>Captures row changes; null unless they are on and the connection is the executor's.</summary>
+    internal ChangeCapture? Capture { get; set; }
 
     internal StatementCache Cache { get; } = new(CachedStatementsMax);
 
@@ -185,6 +188,7 @@ internal sealed class WriterSession : IDisposable
     public void Dispose()
     {
         Cache.Dispose();
+        Capture?.Dispose();
         Hooks.Ids?.Dispose();
         Pages?.Dispose();
         foreach (SqliteStatement statement in _own)
@@ -238,6 +242,7 @@ internal sealed class WriterSession : IDisposable
         ThrowIfFileFailed();
         Pages?.UpdateLimit(Connection);
         _batch.Begin.Run();
+        Capture?.Begin();
     }
 
     /// <summary>Commits the transaction.</summary>
@@ -334,7 +339,7 @@ internal sealed class WriterSession : IDisposable
     /// way.
     /// </summary>
     internal IReadOnlySet<string> Triggers() =>
-        _triggers ??= TableShape
+        _triggers.Names ??= TableShape
             .Column(
                 Connection,
                 "SELECT name FROM sqlite_master WHERE type='trigger' AND name NOT IN (SELECT name FROM "
@@ -348,11 +353,12 @@ internal sealed class WriterSession : IDisposable
     internal void ReloadSchema()
     {
         SchemaNumber++;
-        (_triggers, _triggerGraph) = (null, null);
+        _triggers = default;
         Cache.Clear();
         Hooks.Ids?.Forget();
         SchemaObject[] objects = SchemaObject.ReadAll(Connection);
         Hooks.Observer?.SchemaChanged(objects);
+        Capture?.FollowSchema(objects);
         DeferredKeys.ScanSchema(objects);
         Costs = new SchemaCosts(objects, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
         Names = new SchemaNames(Connection, objects, Costs);
@@ -435,7 +441,8 @@ internal sealed class WriterSession : IDisposable
     /// <summary>Whether a client's object has taken a name that is reserved for Graft.</summary>
     internal bool HasReservedNameConflict() =>
         Connection.Scalar(
-            $"SELECT count(*)<>{OwnNames.TableCount} FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'"
+            $"SELECT count(*)<>{OwnNames.TableCount} + EXISTS (SELECT 1 FROM _graft_setting WHERE name="
+                + $"'{ChangeTable.RetentionSetting}') FROM sqlite_master WHERE name LIKE '\\_graft\\_%' ESCAPE '\\'"
         ) != "0";
 
     /// <summary>The reason to reject a foreign key to one of Graft's tables; null if there is none.</summary>

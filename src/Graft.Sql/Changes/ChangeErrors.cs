@@ -1,0 +1,51 @@
+namespace Graft.Sqlite;
+
+/// <summary>The errors of the stream of row changes.</summary>
+internal static class ChangeErrors
+{
+    internal const string NeedsEffects =
+        "row changes require effects replication; switch with 'graft configuration set replication=effects'";
+
+    private const string StartOver =
+        "start over with a copy of the rows and no position ('graft changes --rows', or the option IncludeRows)";
+
+    internal static ChangeStreamException StatementReplication =>
+        Of(ChangeStreamError.StatementReplication, NeedsEffects);
+
+    internal static ChangeStreamException Disabled =>
+        Of(ChangeStreamError.Disabled, "row changes are off; turn them on with 'graft configuration set changes=on'");
+
+    internal static ChangeStreamException CopyLost =>
+        Of(
+            ChangeStreamError.CopyLost,
+            "the node abandoned the copy of the rows, because the subscriber read too slowly or the node restarted; "
+                + "subscribe again"
+        );
+
+    internal static ChangeStreamException TooManyCopies(int limit) =>
+        Of(ChangeStreamError.TooManyCopies, $"the node is already sending {limit} copies of rows; try again later");
+
+    internal static ChangeStreamException Expired(long position, long oldest) =>
+        new(
+            ChangeStreamError.PositionExpired,
+            $"the changes after position {position} are no longer retained (the oldest position is "
+                + $"{oldest}); {StartOver}",
+            oldest
+        );
+
+    internal static ChangeStreamException Unknown(long position, long oldest) =>
+        new(
+            ChangeStreamError.PositionUnknown,
+            $"position {position} isn't in this database's history: it comes from another cluster, or was lost in a "
+                + $"recovery; {StartOver}",
+            oldest
+        );
+
+    internal static ChangeStreamException Forbidden(string user, string? table) =>
+        Of(ChangeStreamError.Forbidden, $"{user} lacks the permission {(table is null ? "read" : $"read:{table}")}");
+
+    internal static ChangeStreamException NoSuchTable(string table) =>
+        Of(ChangeStreamError.NoSuchTable, $"no such table: {table} (views and virtual tables have no row changes)");
+
+    private static ChangeStreamException Of(ChangeStreamError error, string message) => new(error, message, 0);
+}

@@ -1,0 +1,91 @@
+namespace Graft.Sqlite;
+
+/// <summary>The copies of rows that a node is sending, limited in number and idle time. Thread-safe.</summary>
+/// <param name="time">The clock.</param>
+/// <param name="newId">Generates an unguessable id.</param>
+internal sealed class RowCopies(TimeProvider time, Func<ulong> newId)
+{
+    private const int CopiesMax = 32;
+
+    private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+
+    // A copy is absent while a page of it is being read.
+    private readonly Dictionary<long, RowCopy> _idle = [];
+    private int _count;
+    private bool _isClosed;
+
+    internal int Count => Volatile.Read(ref _count);
+
+    /// <summary>Starts a copy, which must be passed to <see cref="Keep"/> or <see cref="End"/>.</summary>
+    /// <exception cref="ChangeStreamException">There are too many copies.</exception>
+    internal RowCopy Begin(Func<Reader> open, string? user)
+    {
+        try
+        {
+            return Interlocked.Increment(ref _count) <= CopiesMax
+                ? new RowCopy(open(), user)
+                : throw ChangeErrors.TooManyCopies(CopiesMax);
+        }
+        catch
+        {
+            Interlocked.Decrement(ref _count);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Takes a user's idle copy, which must be passed to <see cref="Keep"/> or <see cref="End"/>; null if there is
+    /// none.
+    /// </summary>
+    internal RowCopy? Take(long id, string? user)
+    {
+        lock (_gate)
+        {
+            return _idle.TryGetValue(id, out RowCopy? copy) && copy.User == user && _idle.Remove(id) ? copy : null;
+        }
+    }
+
+    /// <summary>Keeps a copy for its next page.</summary>
+    /// <returns>The id for <see cref="Take"/>, which is new for each page.</returns>
+    internal long Keep(RowCopy copy)
+    {
+        long id = unchecked((long)newId());
+        lock (_gate)
+        {
+            if (!_isClosed)
+            {
+                _idle.Add(id, copy);
+                copy.Expiry?.Dispose();
+                copy.Expiry = time.CreateTimer(_ => End(Take(id, copy.User)), null, IdleMax, Timeout.InfiniteTimeSpan);
+                return id;
+            }
+        }
+
+        End(copy);
+        return id;
+    }
+
+    internal void End(RowCopy? copy)
+    {
+        if (copy is not null)
+        {
+            copy.Dispose();
+            Interlocked.Decrement(ref _count);
+        }
+    }
+
+    /// <summary>Ends all copies, and keeps no more.</summary>
+    internal void Close()
+    {
+        RowCopy[] copies;
+        lock (_gate)
+        {
+            (copies, _isClosed) = ([.. _idle.Values], true);
+            _idle.Clear();
+        }
+
+        Array.ForEach(copies, End);
+    }
+}
