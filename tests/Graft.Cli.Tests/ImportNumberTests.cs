@@ -29,7 +29,8 @@ public sealed class ImportNumberTests : IDisposable
     [InlineData(',', "NA|NA", "TEXT NA|NA", "")]
     [InlineData(',', "007|N/A", "TEXT 007|N/A", "007 would change")]
     [InlineData(',', "1|2|tbd", "TEXT 1|2|tbd", "'tbd' on line 4 is not a number; use --null tbd")]
-    [InlineData(',', "$5|$6", "TEXT $5|$6", "'$5' on line 2 is not a number")]
+    [InlineData(',', "$5|$6", "TEXT $5|$6", "$5 would change if stored as a number; use --type a=NUMERIC")]
+    [InlineData(',', "5%|6%", "TEXT 5%|6%", "'5%' on line 2 is not a number")]
     [InlineData(',', "0.30000000000000004|2.5", "REAL 0.30000000000000004|2.5", "stored as a number")]
     [InlineData(',', "1.000000000000000056e-01|3", "REAL 0.1|3", "stored as a number")]
     [InlineData(
@@ -74,6 +75,10 @@ public sealed class ImportNumberTests : IDisposable
         Assert.Equal("REAL 3.141592653589793", Import(pi, new() { AllowsRounding = true }).Stored);
         Assert.Equal("REAL 3.141592653589793", Import(pi, type: "REAL").Stored);
         Assert.Contains("is rounded", Import(pi, type: "REAL").Notes, StringComparison.Ordinal);
+        Assert.Equal(
+            "REAL 1234.50|-5|-6|-7|8|9.5",
+            Import(Csv(',', "$1,234.50|(5)|6-|-$7|8 \u20AC|\uFF19\uFF0E\uFF15"), type: "REAL").Stored
+        );
         Assert.Equal("TEXT 1|N/A", Import(Csv(',', "1|N/A"), type: "TEXT").Stored);
         Assert.Contains(
             "'x' on line 2 is not a number",
@@ -113,6 +118,18 @@ public sealed class ImportNumberTests : IDisposable
             Import("{\"b\":1,\"a\":1.5}\n{\"a\":\"x\"}", format: ImportFormat.JsonLines).Notes,
             StringComparison.Ordinal
         );
+    }
+
+    [Theory]
+    [InlineData("""[{"b":"\" NaN","a":1.5},{"a":NaN}]""", "REAL 1.5|NULL", "NaN is not valid JSON")]
+    [InlineData("""{"a":"x \" NaN"}""", "TEXT x \" NaN", "")]
+    [InlineData("""{"a":"1.5"}""", "TEXT 1.5", "a is TEXT, because '1.5' on line 1 is a JSON string")]
+    public void JSON_from_Python_and_quoted_numbers_are_explained(string text, string stored, string note)
+    {
+        (string actual, string notes) = Import(text, format: ImportFormat.JsonLines);
+
+        Assert.Equal(stored, actual);
+        Assert.StartsWith(note, notes, StringComparison.Ordinal);
     }
 
     [Fact]

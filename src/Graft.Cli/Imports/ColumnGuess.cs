@@ -78,6 +78,9 @@ internal sealed class ColumnGuess
     /// <summary>The first JSON value that is stored as text, other than a marker.</summary>
     internal FileCell? TypedText { get; private set; }
 
+    /// <summary>Whether all such values are plain numbers.</summary>
+    internal bool HasQuotedNumbersOnly { get; private set; } = true;
+
     /// <summary>Adds a CSV cell, which carries no type information.</summary>
     internal void Add(string? text, long line)
     {
@@ -115,6 +118,10 @@ internal sealed class ColumnGuess
         if (value.Kind == SqlValueKind.Text && !TryAddMarker(new FileCell(value.Text, line)))
         {
             TypedText ??= new FileCell(value.Text, line);
+            HasQuotedNumbersOnly =
+                HasQuotedNumbersOnly
+                && WrittenNumber.Parse(value.Text, hasDecimalComma: false)
+                    is { Doubt: WrittenNumber.Resemblance.None, IsGrouped: false };
         }
     }
 

@@ -128,7 +128,7 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                 + $"{WrittenNumber.Parse(cell.Text, _stats.HasDecimalComma)?.Text}; "
                 + $"use --decimal {(_stats.HasDecimalComma ? "point" : "comma")} if that is wrong";
         }
-        else if (_stats.Changed is { Text: var changed } && (_takesNumbers || !_stats.HasComma))
+        else if ((_stats.Code ?? _stats.Changed) is { Text: var changed } && (_takesNumbers || !_stats.HasComma))
         {
             yield return $"{name} is {column.Type}, so {changed} is stored as a number"
                 + (
@@ -146,16 +146,16 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
     private string? ExplainText()
     {
         string start = $"{column.Name} is TEXT, because";
+        if (guess is { HasQuotedNumbersOnly: true, TypedText: { } quoted })
+        {
+            return $"{start} {quoted} is a JSON string; use {TypeFlag}=NUMERIC to store numbers";
+        }
+
         if (_stats.Other is { } other)
         {
-            bool isAmount = guess.IsNumeric && other.Text.AsSpan().ContainsAny("$\u20AC\u00A3%");
-            return _stats.Numbers >= _stats.Others || isAmount
-                ? $"{start} {other} is not a number"
-                    + (
-                        isAmount
-                            ? "; remove currency and percent signs from the file to store numbers"
-                            : NullAdvice(other)
-                    )
+            bool isPercentage = guess.IsNumeric && other.Text.Contains('%', StringComparison.Ordinal);
+            return isPercentage ? $"{start} {other} is not a number; remove the percent signs to store numbers"
+                : _stats.Numbers >= _stats.Others ? $"{start} {other} is not a number{NullAdvice(other)}"
                 : null;
         }
 

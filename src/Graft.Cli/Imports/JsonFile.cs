@@ -1,14 +1,16 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
 
 /// <summary>A file of JSON rows: one object per line, or an array of objects.</summary>
-internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
+internal sealed partial class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
 {
     private bool _isArray;
+    private bool _hasNaN;
 
     internal override string ReadAs =>
         $"{(_isArray ? "a JSON array of objects" : "one JSON object per line")}, {Source.EncodingName}";
@@ -37,6 +39,11 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
             }
         }
 
+        if (_hasNaN)
+        {
+            Notes.Add("NaN is not valid JSON, and is imported as NULL");
+        }
+
         if (Columns.Count == 0)
         {
             throw new FormatException(EmptyFileMessage);
@@ -52,7 +59,7 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
             line++;
             if (!string.IsNullOrWhiteSpace(each))
             {
-                using JsonDocument document = Parse(each, line);
+                using JsonDocument document = Parse(WithoutNaN(each), line);
                 yield return new ImportRow(line, ValuesOf(document.RootElement, $"line {Words.Number(line)}"));
             }
         }
@@ -61,7 +68,7 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
     private IEnumerable<ImportRow> ReadArray()
     {
         using StreamReader text = Source.OpenText();
-        using JsonDocument document = JsonDocument.Parse(text.ReadToEnd());
+        using JsonDocument document = JsonDocument.Parse(WithoutNaN(text.ReadToEnd()));
         long row = 0;
         foreach (JsonElement element in document.RootElement.EnumerateArray())
         {
@@ -69,6 +76,27 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
             yield return new ImportRow(row, ValuesOf(element, $"element {Words.Number(row)}"));
         }
     }
+
+    // Python's json module writes a missing float as NaN (https://docs.python.org/3/library/json.html).
+    private string WithoutNaN(string json) =>
+        json.Contains("NaN", StringComparison.Ordinal)
+            ? StringOrNaN()
+                .Replace(json, match =>
+                {
+                    _hasNaN |= match.Value == "NaN";
+                    return match.Value == "NaN" ? "null" : match.Value;
+                })
+            : json;
+
+    // The closing quote is optional, so an unterminated string is scanned only once.
+    [GeneratedRegex(
+        """
+            "(?>[^"\\]+|\\.)*"?|NaN
+            """,
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: -1
+    )]
+    private static partial Regex StringOrNaN();
 
     private static JsonDocument Parse(string text, long line)
     {

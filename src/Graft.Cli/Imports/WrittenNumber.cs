@@ -16,6 +16,9 @@ internal readonly record struct WrittenNumber(
     WrittenNumber.Resemblance Doubt
 )
 {
+    private const int DecoratedMax = 40;
+    private const int FullWidthOffset = 0xFEE0;
+
     internal enum Resemblance
     {
         None,
@@ -23,7 +26,7 @@ internal readonly record struct WrittenNumber(
         /// <summary>Such as +49, 12E3 or 555 123 456: a number only if the column has values with a fraction.</summary>
         PossibleCode,
 
-        /// <summary>Such as 007, 192.168.100.200, or an integer beyond 64 bits.</summary>
+        /// <summary>Such as 007, $5, (5) or an integer beyond 64 bits: a number only in a column declared so.</summary>
         Code,
     }
 
@@ -32,7 +35,49 @@ internal readonly record struct WrittenNumber(
     /// <summary>Parses a cell, or returns null if the cell isn't a number.</summary>
     /// <param name="cell">The cell.</param>
     /// <param name="hasDecimalComma">Whether a comma separates the decimals. If so, points may group digits.</param>
-    internal static WrittenNumber? Parse(string cell, bool hasDecimalComma)
+    internal static WrittenNumber? Parse(string cell, bool hasDecimalComma) =>
+        ParsePlain(cell, hasDecimalComma)
+        ?? (
+            Undecorate(cell) is { } plain && ParsePlain(plain, hasDecimalComma) is { } amount
+                ? amount with
+                {
+                    Doubt = Resemblance.Code,
+                }
+                : null
+        );
+
+    // Rewrites $5, 5 €, the negative amounts (5) and 5-, and full-width digits. Returns null for any other cell.
+    private static string? Undecorate(string cell)
+    {
+        if (cell.Length > DecoratedMax || !cell.Any(char.IsDigit))
+        {
+            return null;
+        }
+
+        string text = string.Concat(
+            cell.Trim()
+                .Select(static each => each is >= '\uFF0B' and <= '\uFF19' ? (char)(each - FullWidthOffset) : each)
+        );
+        (string sign, text) = text switch
+        {
+            ['(', .. var inner, ')'] => ("-", inner),
+            [.. var inner, '-'] => ("-", inner),
+            ['-', .. var inner] => ("-", inner),
+            _ => ("", text),
+        };
+        text =
+            sign
+            + (
+                text is [var first, .. var after] && IsCurrency(first) ? after
+                : text is [.. var before, var last] && IsCurrency(last) ? before
+                : text
+            ).Trim();
+        return text == cell ? null : text;
+
+        static bool IsCurrency(char symbol) => char.GetUnicodeCategory(symbol) == UnicodeCategory.CurrencySymbol;
+    }
+
+    private static WrittenNumber? ParsePlain(string cell, bool hasDecimalComma)
     {
         ReadOnlySpan<char> rest = cell.AsSpan().Trim();
         char sign = rest is ['+' or '-' or '\u2212', ..] ? rest[0] : '\0';
