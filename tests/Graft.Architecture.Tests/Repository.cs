@@ -312,6 +312,7 @@ internal static class Repository
             "Vfs",
             "Schema",
             "Metering",
+            "Vectors",
             "Functions",
             "Connections",
             "Forks",

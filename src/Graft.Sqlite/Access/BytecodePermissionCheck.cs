@@ -230,10 +230,14 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         return May(TableAccess.Write, tableName) ? null : Lacks(TableAccess.Write, tableName);
     }
 
+    // NearestTable checks the permission for the indexed table when it runs.
     private bool IsPublic(string table, ReadOnlySpan<byte> column) =>
         (
             !_names.Has(table)
-            && (table is "json_each" or "json_tree" || table.StartsWith("pragma_", StringComparison.Ordinal))
+            && (
+                table is "json_each" or "json_tree" or NearestTable.Name
+                || table.StartsWith("pragma_", StringComparison.Ordinal)
+            )
         ) || (table == OwnNames.Schema && OwnNames.Is(column, "ROWID"u8));
 
     private static bool IsNamed(SqlWords words, string table) =>

@@ -76,6 +76,10 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
     /// <summary>Whether the account may write a table.</summary>
     internal bool MayWrite(string table) => May(TableAccess.Write, table);
 
+    /// <summary>Returns the error message if the account may not read a table; otherwise null.</summary>
+    internal string? WhyNotRead(string table) =>
+        NameText.Fold(table) is var folded && May(TableAccess.Read, folded) ? null : Lacks(TableAccess.Read, folded);
+
     /// <summary>Returns the error message for an account that may not change the schema.</summary>
     internal string SchemaChangeError() => isQuery ? QueryErrors.ReadOnly : Errors.SchemaChangeDenied(name);
 

@@ -96,6 +96,12 @@ internal sealed partial class EntryExecutor
         }
 
         _authorizer.Refusal ??= _gate.Refusal;
+        if (LacksVectorSearch(code))
+        {
+            _authorizer.Refusal ??= VectorErrors.NeedsEffects;
+            return ResultCode.Authorization;
+        }
+
         return code;
     }
 }

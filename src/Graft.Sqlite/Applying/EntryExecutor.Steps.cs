@@ -30,6 +30,7 @@ internal sealed partial class EntryExecutor
             statement.ResetSteps();
             session.LimitValues(valueBytesMax);
             session.Functions.Begin(_meter.Left);
+            session.Functions.Vectors?.Write = statement;
             session.Functions.Recorded.IsOn =
                 _calls.AreOpen && session.Functions.Recorded.AreSupported && statement.IsReadOnly;
             _authorizer.BeginRun(traits);
@@ -65,6 +66,7 @@ internal sealed partial class EntryExecutor
             isTooLarge = !canContinue && (_answer.IsOverLimit || _calls.IsOutOfSpace);
             session.Hooks.EndSteps();
             session.Functions.End();
+            session.Functions.Vectors?.Write = null;
             session.LimitValues(FixedSettings.ValueBytesMax);
             _authorizer.IsTrusted = true;
             _meter.PaySteps((statement.Steps + StepsOfCheck(statement)) / share, level);

@@ -323,7 +323,14 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
                 return;
             }
 
-            if (statement is not null && WhyNotRun(statement, traits, sql.Slice(at, used)) is var (errorCode, reason))
+            if (
+                statement is not null
+                && (
+                    WhyNotRun(statement, traits, sql.Slice(at, used))
+                    ?? TranslateVectorIndex(ref statement, traits, sql.Slice(at, used))
+                )
+                    is var (errorCode, reason)
+            )
             {
                 statement.Dispose();
                 _ordinal++;

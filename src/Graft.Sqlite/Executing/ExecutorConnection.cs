@@ -17,7 +17,7 @@ internal sealed class ExecutorConnection : IDisposable
     /// <exception cref="SqliteLibraryException">The host's engine isn't the agreed one.</exception>
     internal ExecutorConnection(WriterPages pages, ExecutorHost host, ExecutorFiles files, CorruptionCheck corruption)
     {
-        Session = new WriterSession(pages.Open(), pages.Factory);
+        Session = new WriterSession(pages.Open(), pages.Factory, replicatesEffects: true);
         try
         {
             var accounts = new AccountStore();

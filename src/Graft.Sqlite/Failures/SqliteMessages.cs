@@ -8,6 +8,10 @@ internal static class SqliteMessages
     internal const string CommitWithoutTransaction = "cannot commit - no transaction is active";
     internal const string RollbackWithoutTransaction = "cannot rollback - no transaction is active";
 
+    /// <summary>Returns the name in an error about an unknown function or table; null for any other error.</summary>
+    internal static string? UnknownName(string message) =>
+        message.Split(": ", 2) is ["no such function" or "no such table", var name] ? name.Split('.')[^1] : null;
+
     /// <summary>
     /// Removes a nondeterministic name from a <c>VACUUM</c> error. SQLite gives the new database a random name
     /// (sqlite3RunVacuum in vacuum.c), which qualifies the table name in the message.

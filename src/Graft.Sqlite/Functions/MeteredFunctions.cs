@@ -139,6 +139,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
     internal SqlErrors Errors { get; }
 
+    /// <summary>The connection's vector search, which is disposed with this object; null if there is none.</summary>
+    internal VectorSearch? Vectors { get; set; }
+
     /// <summary>Whether a call has exceeded the budget since <see cref="Begin"/>.</summary>
     internal bool IsOverBudget { get; private set; }
 
@@ -153,6 +156,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         _decimals?.Dispose();
         _regexp?.Dispose();
         _collecting?.Dispose();
+        Vectors?.Dispose();
         _original.Dispose();
         Recorded.Dispose();
         if (_self.IsAllocated)
@@ -320,6 +324,11 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     {
         SqliteLibrary library = _original.Library;
         (string name, _, FunctionCost kind, _) = All[function];
+        if (name == "replace" && Vectors?.TryCheckIndexed(context, values) == true)
+        {
+            return;
+        }
+
         if (
             kind == FunctionCost.Forbidden
             && !MayCompute(context, function, count, values, Errors.InexactFunction(name))

@@ -154,6 +154,7 @@ internal sealed class ConvertedDatabase : PlainStream
         try
         {
             using SqliteConnection database = factory.OpenCopy(original);
+            bool isFromLibsql = LibsqlIndexes.Convert(database);
             SqlRules rules = factory.Rules with { ComparesIndexes = true };
             if (
                 LoadedDatabase.Refuse(database, rules, SqlErrors.Standard, builds: true, out bool hasBuilt) is
@@ -163,7 +164,7 @@ internal sealed class ConvertedDatabase : PlainStream
                 return reason;
             }
 
-            if (OwnPages.Lacks(database))
+            if (isFromLibsql || OwnPages.Lacks(database))
             {
                 database.Execute("PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF");
                 OwnPages.Copy(database, converted);

@@ -119,6 +119,7 @@ public sealed class DatabaseFile : IDisposable
             // D1 doesn't turn them off, and may fill a table before it creates the referenced table.
             connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
+            using var vectors = new VectorSearch(connection);
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
             {
@@ -128,7 +129,7 @@ public sealed class DatabaseFile : IDisposable
                     || connection.Scalar("SELECT count(*) FROM sqlite_master WHERE name='sqlite_sequence'") != "0"
                 )
                 {
-                    connection.Execute(statement);
+                    connection.Execute(VectorIndexSql.Translate(connection, statement) ?? statement);
                 }
             }
 
@@ -139,6 +140,7 @@ public sealed class DatabaseFile : IDisposable
                 );
             }
 
+            LibsqlIndexes.ConvertAndShrink(connection);
             return connection.HasUsedLocalTime;
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
@@ -186,7 +188,10 @@ public sealed class DatabaseFile : IDisposable
     /// Copies a consistent snapshot of the database, including the contents of its WAL. Unless the database is in WAL
     /// mode, other applications' writes wait for the copy.
     /// </summary>
-    /// <remarks>Indexes that are inconsistent with their tables are rebuilt in the copy where possible.</remarks>
+    /// <remarks>
+    /// Indexes that are inconsistent with their tables are rebuilt in the copy where possible, and libSQL's vector
+    /// indexes are converted.
+    /// </remarks>
     /// <param name="path">The file to create, which must not exist yet.</param>
     /// <exception cref="DatabaseFileException">
     /// The database could not be read, or the copy could not be written.
@@ -215,6 +220,7 @@ public sealed class DatabaseFile : IDisposable
             copy.Execute("PRAGMA journal_mode=DELETE");
             try
             {
+                LibsqlIndexes.ConvertAndShrink(copy);
                 IndexRepair.FindReason(copy, SqlRules.Newest, SqlErrors.Standard, builds: true, out _);
             }
             catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))

@@ -94,6 +94,9 @@ internal sealed unsafe class SqliteLibrary
         int> CreateCollationV2;
 
     internal readonly delegate* unmanaged[Cdecl]<nint, nint> UserData;
+    internal readonly delegate* unmanaged[Cdecl]<nint, int, byte*> GetAuxiliary;
+    internal readonly delegate* unmanaged[Cdecl]<nint, int, byte*, nint, void> SetAuxiliary;
+    internal readonly nint Free;
     internal readonly delegate* unmanaged[Cdecl]<nint, long, void> ResultInt64;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void> ResultBlob;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void> ResultText;
@@ -249,6 +252,9 @@ internal sealed unsafe class SqliteLibrary
             nint,
             int>)Export("sqlite3_create_function_v2");
         UserData = (delegate* unmanaged[Cdecl]<nint, nint>)Export("sqlite3_user_data");
+        GetAuxiliary = (delegate* unmanaged[Cdecl]<nint, int, byte*>)Export("sqlite3_get_auxdata");
+        SetAuxiliary = (delegate* unmanaged[Cdecl]<nint, int, byte*, nint, void>)Export("sqlite3_set_auxdata");
+        Free = Export("sqlite3_free");
         ResultInt64 = (delegate* unmanaged[Cdecl]<nint, long, void>)Export("sqlite3_result_int64");
         ResultBlob = (delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void>)Export("sqlite3_result_blob");
         ResultText = (delegate* unmanaged[Cdecl]<nint, byte*, int, nint, void>)Export("sqlite3_result_text");

@@ -40,6 +40,10 @@ internal sealed class Reader : IDisposable
         try
         {
             SchemaTable.Register(connection);
+            Functions.Vectors = new VectorSearch(connection)
+            {
+                WhyNotRead = table => Hooks.Authorizer.Rights?.WhyNotRead(table),
+            };
             _begin = connection.Prepare("BEGIN");
             _end = connection.Prepare("COMMIT");
             _pinSnapshot = connection.Prepare(

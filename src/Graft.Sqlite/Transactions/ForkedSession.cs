@@ -53,7 +53,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
         if (_next is { } next)
         {
             _isReusable = false;
-            _session ??= new WriterSession(fork.Open(), fork.Factory);
+            _session ??= new WriterSession(fork.Open(), fork.Factory, replicatesEffects: fork is PageFork);
             _run ??= new TransactionRun(_session);
             _run.Begin(next.Head, next.Rights);
             (_next, _isReusable) = (null, true);

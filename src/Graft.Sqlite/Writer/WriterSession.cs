@@ -52,7 +52,7 @@ internal sealed class WriterSession : IDisposable
 
     /// <summary>Takes ownership of a connection, and creates the internal tables if they are missing.</summary>
     /// <exception cref="SqliteException">A call to SQLite failed.</exception>
-    internal WriterSession(SqliteConnection connection, ConnectionFactory factory)
+    internal WriterSession(SqliteConnection connection, ConnectionFactory factory, bool replicatesEffects = false)
     {
         (Connection, Vfs, Rules) = (connection, factory.Writer, factory.Rules);
         Measure = new SqlMeasure(Rules.ReadsAsSqlite);
@@ -79,6 +79,13 @@ internal sealed class WriterSession : IDisposable
                 SchemaTable.Register(connection);
             }
 
+            Functions.Vectors = replicatesEffects
+                ? new VectorSearch(connection)
+                {
+                    WhyNotRead = table => Hooks.Authorizer.Rights?.WhyNotRead(table),
+                    TryPay = Functions.TryPay,
+                }
+                : null;
             Hooks.Locales = LocaleFunction.Replace(connection, Hooks.Authorizer, Rules);
             Hooks.Ids = Rules.TakesTransactions ? new IdSource(this) : null;
             _batch = (Own("BEGIN IMMEDIATE"), Own("COMMIT"), Own("ROLLBACK"));

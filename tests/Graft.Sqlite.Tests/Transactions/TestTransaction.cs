@@ -21,7 +21,7 @@ internal sealed class TestTransaction : IDisposable
         string path = Path.Combine(_directory, "fork.db");
         File.WriteAllBytes(path, image);
         _factory = new ConnectionFactory(new Engine(SqliteLibrary.Load(null), foreignKeys: true, rules), _directory);
-        _session = new WriterSession(_factory.OpenWriter(path), _factory);
+        _session = new WriterSession(_factory.OpenWriter(path), _factory, database.ReplicatesEffects);
         Run = new TransactionRun(_session);
         Run.Begin(head, rights);
     }
