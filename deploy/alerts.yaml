@@ -51,7 +51,7 @@ groups:
       - alert: GraftExecutorFailing
         expr: graft_execution_failing == 1
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.instance }} is the leader but can't execute writes: run graft doctor" }
+        annotations: { summary: "{{ $labels.instance }} can't execute writes as the leader: run graft doctor" }
 
       - alert: GraftCommandQuarantined
         expr: graft_execution_refusing == 1

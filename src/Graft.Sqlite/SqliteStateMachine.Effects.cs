@@ -18,6 +18,8 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     bool IExecutingStateMachine.HasFlushingImages => _replica is EffectsReplica;
 
+    bool IExecutingStateMachine.KeepsReplacedState => _keepsReplaced && _services.Files.KeepsReplaced;
+
     /// <summary>The last committed execution; the default value under statement replication. Thread-safe.</summary>
     internal ExecutionId LastExecution => (_replica as EffectsReplica)?.LastExecution ?? default;
 
@@ -39,6 +41,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// </summary>
     internal bool CreatesWithEffects =>
         _services.Options.Replication == ReplicationMode.Effects
+        && MixedClusterSize == 0
         && _services.Alarm is not null
         && EngineConfig.Engines.Own.Rules.AllowsEffects;
 
@@ -94,6 +97,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             Time = _services.Time,
             Space = _services.Space,
             Pin = pin,
+            KnownSettings = () => effects?.SettingRows,
             OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,
             Observer = _services.Options.Observer,
         };

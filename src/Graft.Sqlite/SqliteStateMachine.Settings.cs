@@ -5,6 +5,8 @@ namespace Graft.Sqlite;
 /// <summary><content>The cluster's engine and settings, and this node's proposals for them.</content></summary>
 public sealed partial class SqliteStateMachine
 {
+    private bool _haveAllJoined;
+
     /// <summary>
     /// Returns a message for the operator about this node's SQLite engine, phrased to follow the node's name; null if
     /// there is nothing to report. Thread-safe.
@@ -61,13 +63,28 @@ public sealed partial class SqliteStateMachine
     internal Fingerprint? InForce => EngineConfig.InForce;
 
     /// <summary>
+    /// The expected number of members, if this node has just bootstrapped a cluster and some of them run a release
+    /// before 0.3.0; otherwise zero. The database then starts like one of release 0.2.0, and is upgraded as usual.
+    /// </summary>
+    internal int MixedClusterSize { get; set; }
+
+    private Engine FirstEngine =>
+        EngineConfig.Engines.Own is var own && MixedClusterSize > 0
+            ? new Engine(own.Library, own.ForeignKeys, SqlRules.Third)
+            : own;
+
+    // Until the older nodes have joined, all members support the newest rules, which those nodes couldn't apply.
+    private bool HaveAllJoined(Membership members) => _haveAllJoined |= members.Members.Length >= MixedClusterSize;
+
+    /// <summary>
     /// Returns the next command that this node must propose for the configured engine or time zone; null if there is
     /// none.
     /// </summary>
     /// <param name="members">The group's members.</param>
     /// <param name="isLeader">Whether this node is the leader. One proposal of the switch is enough.</param>
     internal byte[]? NextProposal(Membership members, bool isLeader) =>
-        EngineConfig.NextProposal(_self, members, isLeader) is { } proposal && (IsOwnInForce || HasSpaceForUpgrade)
+        EngineConfig.NextProposal(_self, members, isLeader && HaveAllJoined(members)) is { } proposal
+        && (IsOwnInForce || HasSpaceForUpgrade)
             ? proposal
         : members.Find(_self) is not null ? TimeZoneProposal
         : null;

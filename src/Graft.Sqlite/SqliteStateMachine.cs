@@ -26,6 +26,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     // A replica of the other mode that is receiving a state, and takes over when that state is committed.
     private IReplica? _successor;
     private bool _isRestored;
+
+    // Whether the file from before the switch may be waiting for a snapshot. Not set while it is about to be deleted.
+    private volatile bool _keepsReplaced;
     private NodeId _self;
     private long _copies;
     private bool _disposed;
@@ -152,7 +155,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// The command that proposes this node's engine. This is the first command in a new database, and is harmless
     /// later.
     /// </summary>
-    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(EngineConfig.Engines.Own.Fingerprint);
+    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(FirstEngine.Fingerprint);
 
     /// <inheritdoc/>
     public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;
@@ -229,6 +232,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         ArgumentNullException.ThrowIfNull(commit);
         IReplica? successor = _successor is { HasReplacement: true } ? _successor : null;
+        bool wasEmpty = successor is not null && !HasAgreed;
         if (successor is not null)
         {
             await _services.Writer.RunAsync(() => ChangeMode(successor, commit));
@@ -244,11 +248,15 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         }
 
         // The file from before the switch is kept only until a snapshot contains the new state.
-        if (_isRestored)
+        if (_isRestored || wasEmpty)
         {
             _isRestored = false;
             bool wasWrong = commit.ReplacesWrongState && successor is not null;
             await _services.Writer.RunAsync(() => _services.Files.DeleteReplaced(setAside: wasWrong));
+        }
+        else if (successor is not null)
+        {
+            _keepsReplaced = true;
         }
     }
 
@@ -426,7 +434,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             var effects = new EffectsReplica(_services);
             if (effects.HasState)
             {
-                _replica = effects;
+                (_replica, _keepsReplaced) = (effects, true);
                 return effects.Open();
             }
 

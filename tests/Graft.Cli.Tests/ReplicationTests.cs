@@ -125,6 +125,18 @@ public sealed class ReplicationTests : IDisposable
     }
 
     // The reports pass through the wire format, as they do in the command.
+    [Fact]
+    public void A_void_entry_is_marked_in_every_format()
+    {
+        using var json = System.Text.Json.JsonDocument.Parse("""{"index":7,"term":1,"kind":"Command","void":true}""");
+
+        var row = LogRow.Of(json.RootElement);
+
+        Assert.Contains("command (void", row.Whole(isJson: false), StringComparison.Ordinal);
+        Assert.Contains(" void", row.Line(isJson: false), StringComparison.Ordinal);
+        Assert.Contains("\"void\":true", row.Line(isJson: true), StringComparison.Ordinal);
+    }
+
     private static Checks Check(params NodeVitals[] nodes)
     {
         var checks = new Checks();

@@ -42,6 +42,8 @@ public sealed class EffectsRecoveryTests
 
             await MemoryCluster.WriteAsync(cluster.Nodes["b"], "two");
             Assert.Equal("one,two", await MemoryCluster.ReadAsync(cluster.Nodes["c"]));
+            LogPage log = await cluster.Nodes["c"].Group().ReadLogAsync(new LogIndex(1), 100, CancellationToken.None);
+            Assert.Equal(next.Entry, Assert.Single(log.Entries, static entry => entry.IsVoid).Id);
         });
 
     [Fact]
@@ -86,6 +88,59 @@ public sealed class EffectsRecoveryTests
 
             await MemoryCluster.WriteAsync(cluster.Nodes["a"], "three");
             Assert.Equal("one,three", await MemoryCluster.ReadAsync(cluster.Nodes["a"]));
+        });
+
+    [Fact]
+    public void If_all_nodes_missed_an_execution_one_is_recovered_alone_and_skips_the_entry() =>
+        MemoryCluster.Play(async cluster =>
+        {
+            string[] names = ["a", "b", "c"];
+            await StartAsync(cluster, names);
+            Dictionary<string, ToyStore> before = new(StringComparer.Ordinal);
+            foreach (string name in names)
+            {
+                await MemoryCluster.ReadAsync(cluster.Nodes[name]);
+                before[name] = _stores[name].Copy();
+                before[name].Rows["01"][LastNumberOffset]--;
+            }
+
+            await MemoryCluster.WriteAsync(cluster.Leader, "two");
+            foreach (string name in names)
+            {
+                await cluster.StopAsync(name);
+                _stores[name] = before[name];
+            }
+
+            foreach (string name in names)
+            {
+                await cluster.StartAsync(name);
+            }
+
+            await cluster.World.UntilAsync(
+                () => cluster.Nodes.Values.All(static node => node.Group().Halted is { Reason: HaltReason.Diverged }),
+                "all wait for another node's state"
+            );
+            foreach (string name in names)
+            {
+                await cluster.StopAsync(name);
+            }
+
+            cluster.Disks.Remove("b");
+            cluster.Disks.Remove("c");
+            ClusterRecovery.Recover(cluster.Disks["a"], [], new RecoveryOptions { Drawn = 7 });
+            GraftGroup group = (await cluster.StartAsync("a")).Group();
+            await cluster.World.UntilAsync(() => group.Halted is not null, "the node halts");
+            Assert.Contains($"graft log skip {group.Halted!.Index}", group.Halted.Message, StringComparison.Ordinal);
+            await SkipAsync(cluster, group.Halted.Index);
+
+            // A new node first replays the skipped entry, and then fetches the state.
+            await cluster.StartAsync("d", "a");
+            await MemoryCluster.WriteAsync(cluster.Nodes["a"], "three");
+            await cluster.World.UntilAsync(
+                () => _machines["d"].Text == "one,three" && cluster.Nodes["d"].Group().Halted is null,
+                "d has the state"
+            );
+            Assert.Equal("one,three", await MemoryCluster.ReadAsync(cluster.Nodes["d"]));
         });
 
     [Fact]

@@ -17,6 +17,9 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
     // The remainder of 80 columns after index, term, kind and size.
     private const int SummaryWidth = 44;
 
+    /// <summary>Whether the entry had no effect. Only a running node knows that.</summary>
+    private bool IsVoid { get; init; }
+
     internal static LogRow Of(StoredEntry entry) =>
         new(
             entry.Id.Index.Value,
@@ -36,7 +39,10 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
             entry.TryGetProperty("bytes", out JsonElement bytes) ? bytes.GetInt64() : 0,
             entry.TryGetProperty("time", out JsonElement time) ? time.GetDateTimeOffset() : null,
             entry.TryGetProperty("text", out JsonElement text) ? text.GetString()! : ""
-        );
+        )
+        {
+            IsVoid = entry.TryGetProperty("void", out JsonElement isVoid) && isVoid.GetBoolean(),
+        };
 
     internal bool Has(string? text) => text is null || Text.Contains(text, StringComparison.OrdinalIgnoreCase);
 
@@ -49,7 +55,7 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
                     [
                         Words.Number(entry.Index),
                         entry.Term.ToString(CultureInfo.InvariantCulture),
-                        entry.Kind,
+                        entry.ShownKind,
                         Words.Number(entry.Bytes),
                         run.Format == OutputFormat.Table ? entry.Short : entry.Text,
                     ]
@@ -60,16 +66,20 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
     internal string Line(bool isJson) =>
         isJson
             ? JsonText.OfKind("LogEntry", WriteFields)
-            : string.Create(CultureInfo.InvariantCulture, $"{Words.Number(Index), 10}  {Term, 4}  {Kind, -10}  {Short}")
+            : string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{Words.Number(Index), 10}  {Term, 4}  {ShownKind, -10}  {Short}"
+                )
                 .TrimEnd() + "\n";
 
     /// <summary>Formats the entry in full.</summary>
     internal string Whole(bool isJson)
     {
         string time = Time?.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture) ?? "-";
+        string kind = IsVoid ? $"{Kind} (void: committed, but without effect on any node)" : Kind;
         return isJson
             ? Line(isJson)
-            : $"index  {Words.Number(Index)}\nterm   {Term}\nkind   {Kind}\ntime   {time}\nbytes  "
+            : $"index  {Words.Number(Index)}\nterm   {Term}\nkind   {kind}\ntime   {time}\nbytes  "
                 + $"{Words.Number(Bytes)}\n\n{TextTable.Clean(Text).Replace("\\n", "\n", StringComparison.Ordinal)}\n";
     }
 
@@ -79,6 +89,8 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
         WriteFields(json);
         json.WriteEndObject();
     }
+
+    private string ShownKind => IsVoid ? "void" : Kind;
 
     // The text on one line, truncated to fit.
     private string Short
@@ -101,6 +113,11 @@ internal sealed record LogRow(ulong Index, ulong Term, string Kind, long Bytes, 
         if (Time is { } time)
         {
             json.WriteString("time", time.UtcDateTime);
+        }
+
+        if (IsVoid)
+        {
+            json.WriteBoolean("void", value: true);
         }
 
         json.WriteString("summary", Text);

@@ -104,7 +104,7 @@ public sealed record NodeVitals
     /// <summary>Structural damage that is in the database on all nodes. Empty if none is known.</summary>
     internal string Damage { get; init; } = "";
 
-    /// <summary>Why this leader can't execute writes. Empty if there is no such problem.</summary>
+    /// <summary>Why this node can't execute writes. Empty if there is no such problem.</summary>
     internal string ExecutorProblem { get; init; } = "";
 
     /// <summary>Why the node has recently refused a write that had crashed it. Empty if it has refused none.</summary>

@@ -9,6 +9,7 @@ internal sealed class JournalFlusher(
     StoreHealth health,
     ControlFile control,
     JournalIndex index,
+    GenerationSet generations,
     JournalWriter writer
 )
 {
@@ -40,8 +41,15 @@ internal sealed class JournalFlusher(
                 return;
             }
 
+            Generation[] added =
+            [
+                .. last
+                    .State.Files.Select(file => generations.Find(file.Generation)!)
+                    .Where(static generation => generation.IsUnflushed),
+            ];
             Guarded(() =>
             {
+                Array.ForEach(added, static generation => generation.Flush());
                 foreach (Segment segment in index.Segments)
                 {
                     if (segment.Number >= control.Extent.LastSegment && segment.Number <= last.Segment.Number)
@@ -50,13 +58,14 @@ internal sealed class JournalFlusher(
                     }
                 }
 
-                if (before.Segment != last.Segment.Number)
+                if (before.Segment != last.Segment.Number || added.Length > 0)
                 {
                     directory.Flush();
                 }
 
                 control.Write(control.Extent with { LastSegment = last.Segment.Number, LastLength = last.Length });
             });
+            Array.ForEach(added, static generation => generation.IsUnflushed = false);
             _durable = new Progress(last.Segment.Number, last.Position, last.State.Version, last.State.Applied);
         }
     }

@@ -75,7 +75,7 @@ internal sealed class JournalRecovery(
             index.Add(segment);
             isIndexed = true;
             Commit(segment, reader, ref head);
-            while (TryRead(reader, number, durable))
+            while (TryRead(reader, number, durable) && (durable.Includes(number, reader.Start) || !AddsFile(reader)))
             {
                 Replay(segment, reader);
             }
@@ -107,6 +107,25 @@ internal sealed class JournalRecovery(
             // Treated like a torn record, which is corruption only within the durable extent.
             return false;
         }
+    }
+
+    // A new base file is fsynced by the flush that makes its first commit durable. Before that, the file may be torn,
+    // so the commit counts as torn too.
+    private bool AddsFile(SegmentReader reader)
+    {
+        if (reader.Kind != RecordKind.Commit)
+        {
+            return false;
+        }
+
+        var fields = new FieldReader(reader.Fields);
+        for (int count = fields.Int32(); count > 0; count--)
+        {
+            PageEntry.Read(ref fields);
+        }
+
+        IEnumerable<ulong> before = _last!.Value.State.Files.Select(static file => file.Generation);
+        return StoreState.Read(ref fields).Files.Select(static file => file.Generation).Except(before).Any();
     }
 
     private void Replay(Segment segment, SegmentReader reader)

@@ -29,8 +29,15 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
     /// <summary>The base file.</summary>
     internal IDiskFile Pages => _pages ?? throw new InvalidOperationException("The base file is not open.");
 
-    /// <summary>The size of the base file and the hash file, as of the last flush.</summary>
+    /// <summary>The size of the base file and the hash file, as of their completion or last flush.</summary>
     internal long BaseBytes => Volatile.Read(ref _baseBytes);
+
+    /// <summary>Whether the files are complete, but they and their names may not be durable yet.</summary>
+    internal bool IsUnflushed
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     private IDiskFile HashFile => _hashes ?? throw new InvalidOperationException("The hash file is not open.");
 
@@ -105,6 +112,15 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
     {
         SetLength(Pages, (long)count * PageSize);
         SetLength(HashFile, (long)count * sizeof(ulong));
+    }
+
+    /// <summary>Writes the hash file of a new base file, without an fsync.</summary>
+    internal void Complete(uint pageCount)
+    {
+        WriteHashes(1, pageCount);
+        SetPageCount(pageCount);
+        Volatile.Write(ref _baseBytes, Pages.Length + HashFile.Length);
+        IsUnflushed = true;
     }
 
     /// <summary>Fsyncs both files.</summary>

@@ -166,7 +166,7 @@ internal sealed class PageStore : IDisposable
     internal void Delete(int id) => Run(() => _writer.Delete(id, setAside: false));
 
     /// <summary>
-    /// Fsyncs a staged file, and makes it the contents of a new or existing file in the open transaction.
+    /// Makes a staged file the contents of a new or existing file in the open transaction.
     /// </summary>
     /// <param name="id">The file's ID.</param>
     /// <param name="file">The staged file. The store takes ownership, even if the call fails.</param>
@@ -187,7 +187,10 @@ internal sealed class PageStore : IDisposable
     /// <param name="tag">Opaque bytes for <see cref="PageVersion.Tag"/>.</param>
     /// <param name="rows">The changed rows.</param>
     /// <param name="replacesRows">Whether to delete all other rows.</param>
-    /// <param name="defersFlush">Whether the caller makes the commit durable, with <see cref="Flush"/>.</param>
+    /// <param name="defersFlush">
+    /// Whether the caller calls <see cref="Flush"/> or <see cref="BeginFlush"/> afterwards. Until the flush ends, even
+    /// a killed process loses a commit that added a file, and all later commits.
+    /// </param>
     internal void Commit(
         LogIndex applied,
         ReadOnlySpan<byte> tag,
@@ -207,7 +210,12 @@ internal sealed class PageStore : IDisposable
                 _parts.Journal.StartSegment(_writer.Rows);
             }
 
-            if (mustFlush && !defersFlush)
+            if (defersFlush)
+            {
+                return;
+            }
+
+            if (mustFlush)
             {
                 Flush();
             }
@@ -284,7 +292,7 @@ internal sealed class PageStore : IDisposable
             var rows = new RowTable();
             CommitPoint last = new JournalRecovery(directory, health, index, generations, rows).Run(control.Extent);
             var journal = new JournalWriter(directory, index, last);
-            var flusher = new JournalFlusher(directory, health, control, index, journal);
+            var flusher = new JournalFlusher(directory, health, control, index, generations, journal);
             directory.Retry(flusher.Flush);
             StoreSetup.DeleteUnused(directory, index, last.State);
 

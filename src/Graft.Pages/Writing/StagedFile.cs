@@ -151,17 +151,12 @@ internal sealed class StagedFile : IPageFile, IDisposable
         }
     }
 
-    /// <summary>Completes and fsyncs the file and its hash file, and hands them over to the store.</summary>
+    /// <summary>Completes the file and its hash file, and hands them over to the store, which fsyncs them.</summary>
     internal Generation Complete()
     {
         Prepare();
         WriteRun();
-        Change(() =>
-        {
-            _generation.WriteHashes(1, PageCount);
-            _generation.SetPageCount(PageCount);
-            _generation.Flush();
-        });
+        Change(() => _generation.Complete(PageCount));
         _isReleased = true;
         return _generation;
     }

@@ -76,9 +76,6 @@ internal sealed class StoreWriter
         Generation generation = staged.Complete();
         _parts.Generations.Add(generation);
         _added.Add(generation);
-
-        // The base file must be durable before a commit record can name it.
-        _parts.Directory.Flush();
         if (Contains(id))
         {
             Delete(id, setAside);

@@ -58,6 +58,11 @@ internal sealed class LogApi(ClusterView cluster, ISqlDatabase database)
             line["time"] = time.ToString("O", System.Globalization.CultureInfo.InvariantCulture);
         }
 
+        if (entry.IsVoid)
+        {
+            line["void"] = true;
+        }
+
         if (entry.Session != 0)
         {
             (line["session"], line["sequence"]) = ($"{entry.Session}", entry.Sequence);

@@ -65,6 +65,12 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     /// <summary>Whether the node is not currently waiting.</summary>
     internal bool IsOver { get; private set; } = true;
 
+    /// <summary>
+    /// The number of waiting nodes, including this one, if this node has decided to bootstrap a cluster and some of
+    /// them run a release before 0.3.0; otherwise zero.
+    /// </summary>
+    internal int MixedClusterSize { get; private set; }
+
     /// <summary>Waits indefinitely for a decision.</summary>
     /// <returns>The address of a member to join through, or null if this node should bootstrap.</returns>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -138,6 +144,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         bool hasAll = Array.TrueForAll(found, static each => each.Waiting is not null);
         if (wasBootstrapping && hasAll && rivals.Length == 0 && HasProbedAll(addresses))
         {
+            HashSet<ulong> waiting = [InstanceId, .. found.Select(static each => each.Waiting!.Value.Life)];
+            MixedClusterSize = Array.Exists(found, static each => each.IsOlder) ? waiting.Count : 0;
             return (null, true);
         }
 
@@ -244,8 +252,16 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
                 ProbeTimeout,
                 cancellation
             );
-            return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
-                ? new PeerProbeResult(address) { Waiting = waiting }
+            bool isWaiting = WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting);
+            CallReply check = await connection.CallAsync(
+                CallMethod.CheckSwitch,
+                GraftNode.DefaultGroup,
+                default,
+                ProbeTimeout,
+                cancellation
+            );
+            return isWaiting
+                ? new PeerProbeResult(address) { Waiting = waiting, IsOlder = check.Status == CallStatus.Failed }
                 : new PeerProbeResult(address)
                 {
                     Trouble = $"{address} sent an invalid response to the bootstrap probe.",
@@ -331,6 +347,12 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
 
     ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation)
     {
+        // Releases without effects replication fail this call.
+        if (request.Method == CallMethod.CheckSwitch)
+        {
+            return new(new CallReply(ReplyStatus.Done, default));
+        }
+
         if (request.Method != CallMethod.Wait || !WaitingCall.TryRead(request.Body.Span, out WaitingCall call))
         {
             return new(new CallReply(CallStatus.Failed, default));

@@ -173,7 +173,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             throw;
         }
 
-        server._database = database;
+        (server._database, machine.MixedClusterSize) = (database, server._bootstrap?.MixedClusterSize ?? 0);
         try
         {
             await server.AgreeAsync(cancellation);

@@ -62,6 +62,15 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         set => Writer.Stop = _readers.Stop = value;
     }
 
+    /// <summary>
+    /// Verifies the files of all connections; null if they aren't verified. Set before any is opened.
+    /// </summary>
+    internal ScratchHashes? Hashes
+    {
+        get => Writer.Hashes;
+        set => Writer.Hashes = _readers.Hashes = value;
+    }
+
     /// <summary>Whether a file operation has ever failed on any connection.</summary>
     internal bool SawFailure => Writer.SawFailure || _readers.SawFailure;
 

@@ -97,6 +97,9 @@ internal sealed class EffectsReplica : IReplica
     /// <inheritdoc cref="EffectsWriter.LastCommitted"/>
     internal ExecutionId LastExecution => _writer.LastCommitted;
 
+    /// <inheritdoc cref="SettingsLoader.Rows"/>
+    internal SettingRows? SettingRows => _settings.Rows;
+
     /// <summary>Whether this node has the agreed engine.</summary>
     internal bool CanExecute => _canExecute;
 
@@ -152,15 +155,23 @@ internal sealed class EffectsReplica : IReplica
     public void Install(StateCommit commit)
     {
         bool isVacuum = _writer.Cause == ReplacementCause.Vacuum;
+        bool isRestore = _writer.Cause == ReplacementCause.None;
+        bool changesMode = !_services.Files.ReplicatesEffects;
         bool wasTight = _services.Space is { IsTight: true };
-        _writer.FlushReplacement(commit);
+        _writer.PrepareCommit(commit);
+        if (changesMode)
+        {
+            // Queries still use the statement replica's file, and continue during these fsyncs.
+            _writer.Commit(commit);
+            _store.Flush();
+            _services.Files.InstallEffectsMarker();
+        }
+
         _services.ReplaceReaders(() =>
         {
-            _writer.Commit(commit);
-            if (!_services.Files.ReplicatesEffects)
+            if (!changesMode)
             {
-                _store.Flush();
-                _services.Files.InstallEffectsMarker();
+                _writer.Commit(commit);
             }
 
             using (PagePin pin = _store.Pin(PinKind.Protected))
@@ -174,8 +185,13 @@ internal sealed class EffectsReplica : IReplica
         _subscribers.RollBack();
         _subscribers.WakeAll();
 
-        // Queries wait while the readers are replaced, so the fsync comes afterwards.
-        _store.Flush();
+        // The log can redo a replacement, so neither reads nor later entries wait for the fsync.
+        if (isRestore)
+        {
+            _store.Flush();
+        }
+
+        _store.BeginFlush();
         CountFreePages();
         if (isVacuum && wasTight)
         {

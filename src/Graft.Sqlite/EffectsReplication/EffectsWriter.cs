@@ -92,8 +92,8 @@ internal sealed class EffectsWriter(PageStore store) : IDisposable
         (_replacement, HasReplacement) = (null, false);
     }
 
-    /// <summary>Fsyncs the replacement, which is the slow part of its commit. Queries can continue meanwhile.</summary>
-    internal void FlushReplacement(StateCommit commit)
+    /// <summary>Hands the replacement to the store, which writes its hashes. Queries can continue meanwhile.</summary>
+    internal void PrepareCommit(StateCommit commit)
     {
         if (_isIncomplete || _parts > 0)
         {
@@ -112,7 +112,7 @@ internal sealed class EffectsWriter(PageStore store) : IDisposable
     internal void Commit(StateCommit commit)
     {
         bool isReplacement = HasReplacement;
-        FlushReplacement(commit);
+        PrepareCommit(commit);
         _rows.Clear();
         for (int i = 0; i < commit.Rows.Count; i++)
         {

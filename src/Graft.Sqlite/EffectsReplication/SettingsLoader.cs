@@ -41,6 +41,13 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         }
     }
 
+    /// <summary>All rows, as of the last load; null if that load failed. Thread-safe.</summary>
+    internal SettingRows? Rows
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Stops retrying.</summary>
     public void Dispose()
     {
@@ -64,7 +71,7 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
 #pragma warning restore CA1031
         {
             services.Accounts.Forget();
-            Current = null;
+            (Current, Rows) = (null, null);
             if (_retry is null)
             {
                 services.Alarm?.Invoke(
@@ -119,6 +126,11 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
 
         // This lets an older SQLite read Graft's tables even if part of the schema cannot be parsed.
         connection.Execute("PRAGMA writable_schema=ON");
+
+        using (PagePin newest = store.Pin(PinKind.Protected))
+        {
+            Rows = SettingRows.Read(connection, ExecutionTag.Read(newest.Version.Tag.Span));
+        }
 
         // Read the agreement last: server startup completes as soon as the agreed engine is known.
         services.Accounts.Read(connection);

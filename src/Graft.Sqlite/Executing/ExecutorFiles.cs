@@ -12,6 +12,9 @@ internal sealed class ExecutorFiles(ExecutorHost host)
     /// <summary>The file in which a replacement of the database is prepared.</summary>
     internal IncomingFile Replacement { get; } = IncomingFile.ScratchOf(host.Files);
 
+    /// <summary>The hashes of the files that were written since <see cref="ForgetFailures"/>.</summary>
+    internal ScratchHashes Hashes { get; } = new();
+
     /// <summary>Whether a file operation has failed in a factory opened since <see cref="ForgetFailures"/>.</summary>
     internal bool SawFailure => _opened.Exists(static factory => factory.SawFailure);
 
@@ -27,7 +30,7 @@ internal sealed class ExecutorFiles(ExecutorHost host)
             SawFullDisk = true;
             return false;
         };
-        factory.Stop = Stop;
+        (factory.Stop, factory.Hashes) = (Stop, Hashes);
         _opened.Add(factory);
         return factory;
     }
@@ -35,6 +38,7 @@ internal sealed class ExecutorFiles(ExecutorHost host)
     internal void ForgetFailures()
     {
         _opened.Clear();
+        Hashes.Clear();
         SawFullDisk = false;
     }
 }

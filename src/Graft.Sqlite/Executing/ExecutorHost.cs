@@ -42,6 +42,11 @@ internal sealed class ExecutorHost
     /// </summary>
     internal Func<SqliteConnection>? OpenStatementReader { get; init; }
 
+    /// <summary>
+    /// Returns the settings that this node has last loaded, from any thread; null if that load failed.
+    /// </summary>
+    internal Func<SettingRows?> KnownSettings { get; init; } = static () => null;
+
     /// <summary>Observes the executor's connection, in a replay or a test.</summary>
     internal IWriterObserver? Observer { get; init; }
 }

@@ -12,6 +12,7 @@ internal sealed partial class OverlayExecutor
 
     // The private database, which is lost with this executor. Null if no upload is detached.
     private PageOverlay? _detached;
+    private ExecutionId _lastSettingsChange;
 
     private void Detach()
     {
@@ -46,10 +47,22 @@ internal sealed partial class OverlayExecutor
             source.Execute("PRAGMA writable_schema=ON");
             LoadedDatabase.CopyRows(source, target, "_graft_setting(name, value)");
         }
-        catch (SqliteException damage) when (!FindFileFailure().SawFailure && pages.Failure is null)
+        catch (SqliteException) when (!FindFileFailure().SawFailure && pages.Failure is null)
         {
-            // Loading without the accounts would open the cluster to everyone.
-            throw new SqliteException(ResultCode.Corrupt, SqlErrors.UnreadableAccounts(damage.Message), damage);
+            if (!target.IsAutocommit)
+            {
+                target.Execute("ROLLBACK");
+            }
+
+            // An older copy could restore revoked credentials.
+            if (Host.KnownSettings() is { } known && !_lastSettingsChange.IsAfter(known.AsOf))
+            {
+                known.Write(target);
+            }
+            else
+            {
+                SettingRows.WriteLost(target, Host.Engine);
+            }
         }
     }
 

@@ -165,6 +165,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         {
             // A detached upload has a copy of the old accounts and settings, and would restore them.
             EndDetached();
+            _lastSettingsChange = ChangesSettings(kind) ? id : _lastSettingsChange;
         }
 
         EffectsTraits traits =

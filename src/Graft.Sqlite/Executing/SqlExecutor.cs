@@ -152,7 +152,8 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
     protected Execution ReplaceWithFile(ReplacementCause cause, byte[] result, BlockHashes? written = null)
     {
         using ConnectionFactory factory = Files.Open(Host.Engine);
-        NormalizedFile file = NormalizedFile.Open(factory, Files.Replacement.Path, written);
+        string path = Files.Replacement.Path;
+        NormalizedFile file = NormalizedFile.Open(factory, path, written ?? Files.Hashes.Of(path));
         return ReplacementParts.Begin(file, owner: file, cause, result, PartBytesMax);
     }
 

@@ -43,9 +43,6 @@ internal class SqlErrors
     internal static string Damaged(string error) =>
         $"the database is damaged: {error}. Nothing was applied. Restore the database from a backup or the archive";
 
-    internal static string UnreadableAccounts(string error) =>
-        $"its accounts and settings can't be read ({error}), so a database can be loaded only into a new cluster";
-
     internal static string LeaderLacksEngine(string? engine) =>
         $"can't switch to {engine}, because the leader wasn't started with that library";
 

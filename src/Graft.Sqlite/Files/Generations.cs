@@ -58,7 +58,8 @@ internal sealed class Generations
         }
 
         ReplicatesEffects = HasState && names.Contains(NameOf(_current) + MarkerSuffix, StringComparer.Ordinal);
-        _replaced = ReplicatesEffects ? _current - 1 : 0;
+        bool hasOlder = ReplicatesEffects && names.Contains(NameOf(_current - 1), StringComparer.Ordinal);
+        _replaced = hasOlder ? _current - 1 : 0;
         foreach (string name in names)
         {
             bool isOlder =
@@ -95,6 +96,9 @@ internal sealed class Generations
 
     /// <summary>Whether the current state is in the page store.</summary>
     internal bool ReplicatesEffects { get; private set; }
+
+    /// <summary>Whether the database file that the page store replaced is still kept. Thread-safe.</summary>
+    internal bool KeepsReplaced => Volatile.Read(ref _replaced) != 0;
 
     /// <summary>Whether a state exists.</summary>
     internal bool HasState => _current > 0;

@@ -127,6 +127,7 @@ internal static class LoadedDatabase
         }
 
         files.Replace(path, copy);
+        factory.Hashes?.Move(copy, path);
         return null;
     }
 

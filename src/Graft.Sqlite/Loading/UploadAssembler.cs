@@ -119,8 +119,10 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             using (IDiskFile file = Incoming.Create())
             {
                 reason = Assemble(session.Connection, session.Errors, hash.Span, (bytes, offset) =>
-                    Incoming.Write(file, bytes, offset)
-                );
+                {
+                    factory.Hashes?.Append(Incoming.Path, bytes, offset);
+                    Incoming.Write(file, bytes, offset);
+                });
             }
 
             reason ??= LoadedDatabase.Prepare(factory, files, Incoming.Path);

@@ -22,12 +22,6 @@ internal sealed class LogicalDigest(
     private long _bytes;
     private long _paced;
 
-    /// <summary>
-    /// Whether the rowids of SQLite's own tables are left out. <c>VACUUM</c> renumbers them only under statement
-    /// replication, so a comparison of the two modes must ignore them.
-    /// </summary>
-    internal bool IgnoresSystemRowIds { get; init; }
-
     public void Dispose()
     {
         Reader? open = _reader;
@@ -101,8 +95,7 @@ internal sealed class LogicalDigest(
     private IEnumerable<string> SelectsOf(SqliteConnection connection, string table)
     {
         IEnumerable<string> columns = TableShape.StoredColumns(connection, table).Select(TableShape.Quoted);
-        bool isIgnored = IgnoresSystemRowIds && table.StartsWith("sqlite_", StringComparison.Ordinal);
-        string? rowId = isIgnored ? null : TableShape.RowIdOf(connection, table);
+        string? rowId = TableShape.RowIdOf(connection, table);
         return (rowId is null ? columns : columns.Prepend(rowId))
             .Chunk(FixedSettings.ColumnsMax)
             .Select(group => $"SELECT {string.Join(", ", group)} FROM main.{TableShape.Quoted(table)} NOT INDEXED");

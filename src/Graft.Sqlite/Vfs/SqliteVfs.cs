@@ -116,6 +116,9 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     /// </summary>
     internal Func<bool>? IsDiskFull { get; set; }
 
+    /// <summary>Verifies all files as they are read back; null if they aren't verified.</summary>
+    internal ScratchHashes? Hashes { get; set; }
+
     /// <summary>The disk budget for temporary files; null if unlimited.</summary>
     internal TemporaryBudget? Temporary { get; set; }
 
@@ -220,6 +223,8 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
             file->Owner = table->Data;
             file->Kind = flags & KindMask;
             file->OwnName = temporaryName;
+            vfs.Hashes?.OnOpened(Under(file), SqliteLibrary.Text(temporaryName == null ? name : temporaryName));
+
             // Track only the first database and WAL file. Any later one belongs to an incoming state that is being
             // checked before it replaces the current state.
             if ((flags & Wal) != 0 && vfs._wal == null)
@@ -390,6 +395,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         {
             SqliteVfs vfs = Of(file);
             vfs.Changes?.BeforeClose(file);
+            vfs.Hashes?.OnClosed(Under(file));
             if (vfs._wal == file)
             {
                 vfs._wal = null;
@@ -425,6 +431,13 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
             int code = vfs.InjectFault?.Invoke(VfsCall.Read, file->Kind) ?? ResultCode.Ok;
             code = code != ResultCode.Ok ? code : Under(file)->Methods->Read(Under(file), bytes, count, offset);
+            if (
+                code is ResultCode.Ok or ResultCode.InputOutputShortRead
+                && vfs.Hashes?.Verify(Under(file), new Span<byte>(bytes, count), offset) == false
+            )
+            {
+                code = ResultCode.InputOutputRead;
+            }
 
             // Record read failures here: SQLite silently skips unreadable statistics, and some virtual tables report a
             // failed read as an ordinary SQL error.
@@ -470,6 +483,11 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
                 file->Taken = offset + count;
             }
 
+            if (vfs.Hashes?.TryRecord(Under(file), new ReadOnlySpan<byte>(bytes, count), offset) == false)
+            {
+                return RecordResult(file, VfsCall.Write, ResultCode.InputOutputRead);
+            }
+
             vfs.Changes?.BeforeWrite(file, offset, count);
             int code;
             do
@@ -492,6 +510,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         try
         {
             Of(file).Changes?.BeforeTruncate(file, size);
+            Of(file).Hashes?.OnTruncated(Under(file), size);
             return Checked(file, VfsCall.Truncate, Under(file)->Methods->Truncate(Under(file), size));
         }
         catch (Exception exception)

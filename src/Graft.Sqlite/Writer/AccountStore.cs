@@ -50,6 +50,15 @@ internal sealed class AccountStore
         Volatile.Write(ref _current, list);
     }
 
+    /// <summary>Adds an account that has no password and no permissions to a database without accounts.</summary>
+    /// <param name="connection">The database.</param>
+    /// <param name="name">The account's name, which needs no quoting in SQL.</param>
+    internal static void WriteLocked(SqliteConnection connection, string name) =>
+        connection.Execute(
+            $"INSERT INTO _graft_setting(name, value) VALUES('{Users}{name}', "
+                + $"'{AccountCodec.ToText(new Account(name, AccountRights.None, null))}')"
+        );
+
     /// <summary>Applies a change in the open transaction.</summary>
     /// <returns>The reason for rejecting the change, which is the same on every node; null on success.</returns>
     internal string? Apply(WriterSession session, AccountChange change, in AppliedAt at)

@@ -73,7 +73,7 @@ internal sealed partial class Applier
             return;
         }
 
-        bool isSlow = State.Executions.HasSwitched && MayCommitSlowly(header, body.Span);
+        bool isSlow = MayCommitSlowly(header, body.Span);
         if (!State.Executions.HasSwitched || (isSlow && !_effects.Parts.IsOpen))
         {
             // The entry may be the switch, which must not share a transaction with commands. Reads that run during a

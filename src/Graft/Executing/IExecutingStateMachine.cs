@@ -96,4 +96,9 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// and starts queries from any thread during that commit. Accepts any bytes.
     /// </summary>
     bool CommitsSlowly(ReadOnlySpan<byte> effects) => false;
+
+    /// <summary>
+    /// Whether the state from before the switch occupies disk space until the next snapshot. Thread-safe.
+    /// </summary>
+    bool KeepsReplacedState => false;
 }

@@ -112,6 +112,9 @@ internal sealed class ApplyPipeline
             ? machine.WhyNotSwitch()
             : "has a state machine that can't apply effects; pass the state machine to the node without a wrapper";
 
+    /// <summary>The recent void entries. Thread-safe.</summary>
+    internal VoidEntrySet Voids => _applier.State.Executions.Voids;
+
     /// <inheritdoc cref="ApplyDelay.NextDeadline"/>
     internal Instant NextDeadline => _applier.Delay?.NextDeadline ?? Instant.Never;
 

@@ -272,7 +272,7 @@ internal sealed class EffectsPipeline
     internal PendingWrite[] Deactivate()
     {
         _executor.Close();
-        _executor.Recover();
+        _executor.Excuse();
         _queue.Rewind(_appender.TakeBatch());
         _appender.Settle(new LogIndex(ulong.MaxValue));
         PendingWrite[] writes = _queue.TakeAll();
@@ -294,8 +294,8 @@ internal sealed class EffectsPipeline
 
     private void Publish()
     {
-        string? problem = IsActive && _apply.ReplicatesEffects ? _executor.Problem : null;
-        _deferral.CannotExecute = problem is not null;
+        string? problem = _apply.ReplicatesEffects ? _executor.Problem : null;
+        _deferral.CannotExecute = IsActive && problem is not null;
         _counters.Publish(_apply.ReplicatesEffects, _queue.Count, problem);
     }
 

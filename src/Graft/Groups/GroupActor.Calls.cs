@@ -185,7 +185,7 @@ internal sealed partial class GroupActor
         LogIndex commit = View.Commit;
         return commit < first
             ? Task.FromResult(new LogPage([], IsMissing: false))
-            : _log.Reader.ReadPageAsync(first, LogIndex.Min(commit, first + (ulong)(count - 1)));
+            : _log.Reader.ReadPageAsync(first, LogIndex.Min(commit, first + (ulong)(count - 1)), _apply.Voids);
     }
 
     /// <summary>Reads the raw bytes of committed entries, up to the size limit.</summary>

@@ -22,6 +22,9 @@ internal sealed class LeaderExecutor(
     // Limits how often an executor that keeps failing is reopened.
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
 
+    // A fault costs the node its leadership at once, and a follower can't find out whether the fault persists.
+    private static readonly TimeSpan ReportPeriod = TimeSpan.FromMinutes(10);
+
     // From the request to open an executor until that executor is disposed.
     private Task? _lifetime;
     private bool _isWanted;
@@ -89,11 +92,19 @@ internal sealed class LeaderExecutor(
     internal void Fail(Exception failure, Instant now)
     {
         (_fault, _retryAt) = ($"The executor failed. {failure.Message}", now + RetryPause);
+        counters.RecordFault(_fault, ReportPeriod);
         services.Failure.ReportNotice(settings.Group, _fault);
     }
 
-    /// <summary>Forgets the last failure.</summary>
-    internal void Recover() => _fault = null;
+    /// <summary>Allows another attempt after a failure. The status still reports that failure.</summary>
+    internal void Excuse() => _fault = null;
+
+    /// <summary>Forgets the last failure, because a command was executed.</summary>
+    internal void Recover()
+    {
+        _fault = null;
+        counters.ClearFault();
+    }
 
     /// <summary>Closes the executor because the group stops, and waits for its disposal, up to a timeout.</summary>
     internal Task StopAsync()

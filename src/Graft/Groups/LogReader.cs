@@ -45,7 +45,7 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
         });
 
     /// <summary>Reads entries for display, up to the requested range or as many as fit.</summary>
-    internal Task<LogPage> ReadPageAsync(LogIndex first, LogIndex last)
+    internal Task<LogPage> ReadPageAsync(LogIndex first, LogIndex last, VoidEntrySet voids)
     {
         var done = new TaskCompletionSource<LogPage>(TaskCreationOptions.RunContinuationsAsynchronously);
         services.Lane.Post(() =>
@@ -57,7 +57,13 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
                 services.Failure.ReportDamage(group, first, last);
             }
 
-            done.SetResult(new LogPage([.. buffer.Entries.Select(Describe)], outcome == LogReadOutcome.NotInLog));
+            IEnumerable<LogLine> lines = buffer.Entries.Select(entry =>
+                Describe(entry) with
+                {
+                    IsVoid = voids.IsVoid(entry.Id.Index) == true,
+                }
+            );
+            done.SetResult(new LogPage([.. lines], outcome == LogReadOutcome.NotInLog));
         });
         return done.Task;
     }

@@ -38,6 +38,7 @@ internal sealed class Snapshotter
     private CancellationTokenSource? _writing;
     private Task _written = Task.CompletedTask;
     private Instant _retakeAt;
+    private bool _hasBegunAfterSwitch;
 
     // The applied index at the last capture. Beyond the snapshot's last entry if parts were staged, which change
     // nothing.
@@ -133,6 +134,19 @@ internal sealed class Snapshotter
         )
         {
             Begin();
+        }
+
+        ConsiderSwitch();
+    }
+
+    // An idle group would otherwise keep its old state, and the copy in its log, forever. One attempt is enough: after
+    // a failure, the usual triggers apply.
+    private void ConsiderSwitch()
+    {
+        if (!_hasBegunAfterSwitch && !IsInProgress && _applier.Executing is { KeepsReplacedState: true })
+        {
+            Begin();
+            _hasBegunAfterSwitch = IsInProgress;
         }
     }
 
@@ -402,6 +416,7 @@ internal sealed class Snapshotter
 
         // The remaining callers arrived after this snapshot's state was captured.
         BeginIfAwaited();
+        ConsiderSwitch();
     }
 
     /// <summary>Fails all callers that are waiting for a snapshot.</summary>

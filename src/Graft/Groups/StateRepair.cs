@@ -278,7 +278,12 @@ internal sealed class StateRepair
 
         if (_poison.ListOthersWithState() is { Count: > 0 } others)
         {
-            Replace(others, HaltReason.Diverged, $"{reason} This node will fetch the state from another node.");
+            Replace(
+                others,
+                HaltReason.Diverged,
+                $"{reason} This node will fetch the state from another node. If all nodes report this, see "
+                    + "'graft help different-data'."
+            );
             return;
         }
 

@@ -147,7 +147,7 @@ internal sealed class NodeGauges
             "graft.execution.failing",
             () => Executions(static status => status.Problem is null ? 0L : 1L),
             "{group}",
-            "1 if this node is the leader and can't execute commands, else 0."
+            "1 if this node can't execute commands, or has failed to in the last ten minutes, else 0."
         );
         _meters.Meter.CreateObservableGauge(
             "graft.execution.refusing",

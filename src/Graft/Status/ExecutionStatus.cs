@@ -28,7 +28,10 @@ public sealed record ExecutionStatus
     /// </summary>
     public long Resets { get; init; }
 
-    /// <summary>Gets the reason that this leader can't execute commands, or null if there is no such problem.</summary>
+    /// <summary>
+    /// Gets the reason that this node can't execute commands as the leader, or null if there is no such problem. A
+    /// fault is reported for ten minutes, or until this node has executed another command.
+    /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>

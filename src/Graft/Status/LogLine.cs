@@ -20,4 +20,11 @@ public sealed record LogLine(
     ulong Session,
     ulong Sequence,
     ReadOnlyMemory<byte> Command
-);
+)
+{
+    /// <summary>
+    /// Gets whether the entry is void: it is committed, but has no effect on any node. This happens only under effects
+    /// replication. False until this node has applied the entry.
+    /// </summary>
+    public bool IsVoid { get; init; }
+}

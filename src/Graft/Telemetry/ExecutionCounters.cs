@@ -11,7 +11,8 @@ internal sealed class ExecutionCounters(TimeProvider time)
     private volatile bool _replicatesEffects;
     private volatile int _queueLength;
     private volatile string? _problem;
-    private volatile RecordedRefusal? _refusal;
+    private volatile Recorded? _refusal;
+    private volatile Recorded? _fault;
 
     internal long Timestamp => time.GetTimestamp();
 
@@ -25,9 +26,8 @@ internal sealed class ExecutionCounters(TimeProvider time)
             EffectBytes = Interlocked.Read(ref _effectBytes),
             VoidEntries = Interlocked.Read(ref _voids),
             Resets = Interlocked.Read(ref _resets),
-            Problem = _problem,
-            Refusal =
-                _refusal is { } refusal && time.GetElapsedTime(refusal.At) < refusal.Period ? refusal.Reason : null,
+            Problem = _problem ?? (_replicatesEffects ? IfRecent(_fault) : null),
+            Refusal = IfRecent(_refusal),
         };
 
     internal void CountExecution() => Interlocked.Increment(ref _executions);
@@ -45,8 +45,15 @@ internal sealed class ExecutionCounters(TimeProvider time)
         (_replicatesEffects, _queueLength, _problem) = (replicatesEffects, queueLength, problem);
 
     /// <summary>Records that a command was refused, which the status then reports for the given period.</summary>
-    internal void RecordRefusal(string reason, TimeSpan period) =>
-        _refusal = new RecordedRefusal(reason, Timestamp, period);
+    internal void RecordRefusal(string reason, TimeSpan period) => _refusal = new Recorded(reason, Timestamp, period);
 
-    private sealed record RecordedRefusal(string Reason, long At, TimeSpan Period);
+    /// <summary>Records a fault of the executor, which the status then reports for the given period.</summary>
+    internal void RecordFault(string reason, TimeSpan period) => _fault = new Recorded(reason, Timestamp, period);
+
+    internal void ClearFault() => _fault = null;
+
+    private string? IfRecent(Recorded? recorded) =>
+        recorded is not null && time.GetElapsedTime(recorded.At) < recorded.Period ? recorded.Reason : null;
+
+    private sealed record Recorded(string Reason, long At, TimeSpan Period);
 }

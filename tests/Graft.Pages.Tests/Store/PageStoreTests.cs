@@ -392,6 +392,34 @@ public sealed class PageStoreTests
         store.Commit(new LogIndex(2), [], []);
     }
 
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 7)]
+    public void A_replacement_is_visible_at_once_but_is_recovered_only_after_a_flush(bool flushes, int recovered)
+    {
+        using PageStore store = OpenWithPages(1);
+        StagedFile file = store.Stage(PageSize);
+        file.Append([7, .. new byte[PageSize - 1]]);
+        store.Replace(0, file);
+        store.Commit(new LogIndex(2), [], [], defersFlush: true);
+        using (PagePin pin = store.Pin(PinKind.Protected))
+        {
+            Assert.Equal((7, 1UL), (FirstByte(pin, 1), store.Durable.Value));
+        }
+
+        if (flushes)
+        {
+            store.Flush();
+        }
+
+        // The journal has the commit in both cases.
+        SimulatedDisk left = _disk.Fork();
+        left.Crash(flushes ? CrashMode.LoseAll : CrashMode.KeepAll);
+        using var restarted = PageStore.Open(left, "pages", Small);
+        using PagePin after = restarted.Pin(PinKind.Protected);
+        Assert.Equal((recovered, null), (FirstByte(after, 1), restarted.DiscardReason));
+    }
+
     private static int FirstByte(PagePin pin, uint page)
     {
         byte[] bytes = new byte[PageSize];

@@ -133,6 +133,15 @@ public sealed class ReplicationApiTests
         Assert.Equal("statements", await ModeAsync(leader));
     }
 
+    [Fact]
+    public void The_log_marks_only_void_entries()
+    {
+        var entry = new LogLine(default, "Command", null, 0, 0, default);
+
+        Assert.True((bool?)LogApi.Describe(entry with { IsVoid = true })["void"]);
+        Assert.Null(LogApi.Describe(entry)["void"]);
+    }
+
     private static void OnStatements(ServerOptions options) => options.Replication = ReplicationMode.Statements;
 
     private static Task<string> CountAsync(SqliteServer server) =>

@@ -337,14 +337,45 @@ public sealed class ExecutorFailureTests
     }
 
     [Fact]
-    public async Task No_database_is_loaded_without_the_accounts()
+    public async Task A_load_replaces_unreadable_accounts_with_one_that_keeps_the_cluster_closed()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        await BackUpAndDamageAsync(database, "_graft_setting");
+        byte[] backup = await BackUpAndDamageAsync(database, "_graft_setting");
 
-        SqlAnswer begun = await database.AgreeAsync(Upload.EncodeBegin(new Upload(new byte[32], PageSize, 1000)));
+        SqlAnswer loaded = await SnapshotTests.LoadAsync(database, backup);
 
-        Assert.Contains("only into a new cluster", begun.Refusal?.Message, StringComparison.Ordinal);
+        Assert.Null(loaded.FirstFailure);
+        Account account = Assert.Single(database.Machine.Accounts.Accounts.Values);
+        Assert.Equal((SettingRows.LostAccount, null, false), (account.Name, account.Password, account.Rights.IsFull));
+        Assert.Null((await database.ExecuteAsync("INSERT INTO t VALUES (2)")).FirstFailure);
+    }
+
+    [Fact]
+    public async Task A_load_keeps_the_accounts_that_the_leader_had_read_before_the_damage()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync("CREATE TABLE t(a)");
+        await database.AgreeAsync(SqlWire.Encode(new AccountChange.Put(0, "ada", AccountRights.None, null)));
+        using var backup = new MemoryStream();
+        await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
+        ExecutorPin pin = database.Machine.PinPages()!.Value;
+        using (pin.Lease)
+        {
+            // Unlike a replacement, a delta doesn't reload the settings. Page 3 is the root of _graft_setting.
+            byte[] page = new byte[PageSize];
+            ulong checksum = unchecked(pin.Pages.Checksum - pin.Pages.Read(3, page));
+            page[0] = (byte)'X';
+            byte[] effects = [1, 1, 0, 0, 0, 2, 12, .. new byte[12], 3, 1 << 1, 0, page[0], 0];
+            BinaryPrimitives.WriteUInt32LittleEndian(effects.AsSpan(7), pin.Pages.PageCount);
+            BinaryPrimitives.WriteUInt64LittleEndian(effects.AsSpan(11), unchecked(checksum + PageHash.Of(3, page)));
+            await ApplyAsync(database, effects);
+        }
+
+        Assert.NotNull((await database.ExecuteAsync("INSERT INTO t VALUES (1)")).FirstFailure);
+        SqlAnswer loaded = await SnapshotTests.LoadAsync(database, backup.ToArray());
+
+        Assert.Null(loaded.FirstFailure);
+        Assert.Equal(["ada"], database.Machine.Accounts.Accounts.Keys);
     }
 
     // Graft's tables have the root pages 2 to 4, in the order of their creation.
@@ -392,6 +423,11 @@ public sealed class ExecutorFailureTests
 
         byte[] effects = [.. new byte[HeaderBytes], .. file];
         SqlEffects.WriteReplacement(effects, ReplacementCause.Vacuum, (uint)(file.Length / PageSize), checksum);
+        await ApplyAsync(database, effects);
+    }
+
+    private static async Task ApplyAsync(TestDatabase database, byte[] effects)
+    {
         byte[] done = SqlAnswerCodec.EncodeDone();
         await database.Leader.DisposeAsync();
         await database.Leader.ApplyAsync(

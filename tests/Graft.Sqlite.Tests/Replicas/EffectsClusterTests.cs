@@ -10,6 +10,7 @@ public sealed class EffectsClusterTests
     private const string Count = "SELECT count(*) FROM t";
     private const string Create = "CREATE TABLE t(id INTEGER PRIMARY KEY, a DEFAULT (randomblob(100)))";
     private const string Insert = "INSERT INTO t DEFAULT VALUES";
+    private const string Old = "state-0000000000000001.db";
 
     private static readonly CancellationToken None = CancellationToken.None;
 
@@ -195,6 +196,44 @@ public sealed class EffectsClusterTests
         });
 
     [Fact]
+    public void A_new_cluster_whose_applications_wrap_the_state_machine_replicates_statements() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            cluster.Wrapped = "a";
+            await cluster.World.StartAsync("a");
+
+            await cluster.WriteAsync("a", $"{Create}; {Insert}");
+
+            Assert.Equal("1", await cluster.ReadAsync("a", Count));
+            Assert.Equal(ReplicationMode.Statements, cluster["a"].Machine.Replication);
+        });
+
+    [Fact]
+    public void A_cluster_that_is_bootstrapped_with_an_older_node_starts_like_release_0_2_0() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
+            cluster.Change = static (name, options) => name == "b" ? options with { Rules = SqlRules.Third } : options;
+            await cluster.World.StartAsync("a");
+            SqliteDatabase founder = cluster["a"];
+            founder.Machine.MixedClusterSize = 2;
+            await cluster.WriteAsync("a", Create);
+            await founder.Group.WriteAsync(NextProposal(), cancellation: None);
+            await cluster.ReadAsync("a", Count);
+            Assert.Null(NextProposal());
+
+            await cluster.World.StartAsync("b", "a");
+            await cluster.WriteAsync("b", Insert);
+
+            Assert.Equal("1", await cluster.ReadAsync("b", Count));
+            Assert.Equal(
+                (ReplicationMode.Statements, 3),
+                (founder.Machine.Replication, founder.Machine.SqlRulesVersion)
+            );
+
+            byte[]? NextProposal() => founder.Machine.NextProposal(founder.Group.Members, isLeader: true);
+        });
+
+    [Fact]
     public void Witnesses_and_learners_follow_the_switch() => Play(ReplicationMode.Statements, static async cluster =>
         {
             MemoryCluster world = cluster.World;
@@ -228,13 +267,28 @@ public sealed class EffectsClusterTests
         });
 
     [Fact]
-    public void A_snapshot_of_an_idle_node_compacts_the_log_and_deletes_the_file_from_before_the_switch() =>
+    public void After_the_switch_every_idle_node_takes_a_snapshot_and_deletes_the_old_file() =>
         Play(ReplicationMode.Statements, static async cluster =>
         {
-            const string Old = "state-0000000000000001.db";
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("a", Create);
+
+            await cluster["a"].SwitchToEffectsAsync(None);
+
+            await Task.Delay(TimeSpan.FromSeconds(1), cluster.World.World.Time, None);
+            foreach (string name in cluster.World.Nodes.Keys)
+            {
+                Assert.NotEqual(EntryId.Zero, (await cluster[name].Group.StatusAsync()).LastSnapshot);
+                Assert.DoesNotContain(Old, cluster.DiskOf(name).VisibleFiles);
+            }
+        });
+
+    [Fact]
+    public void A_new_database_keeps_no_old_file_and_a_snapshot_of_an_idle_node_compacts_the_log() =>
+        Play(ReplicationMode.Effects, static async cluster =>
+        {
             await cluster.World.StartAsync("a");
             await cluster.WriteAsync("a", Create);
-            await cluster["a"].SwitchToEffectsAsync(None);
             LogIndex switched = cluster["a"].Machine.Durable;
             for (int i = 0; i < 40; i++)
             {
@@ -242,10 +296,9 @@ public sealed class EffectsClusterTests
             }
 
             Assert.Equal(switched, cluster["a"].Machine.Durable);
-            Assert.Contains(Old, cluster.DiskOf("a").VisibleFiles);
+            Assert.DoesNotContain(Old, cluster.DiskOf("a").VisibleFiles);
             await cluster["a"].Group.TakeSnapshotAsync();
 
-            Assert.DoesNotContain(Old, cluster.DiskOf("a").VisibleFiles);
             Assert.True((await cluster["a"].Group.StatusAsync()).Raft!.LogStart.Index > switched + 10);
         });
 

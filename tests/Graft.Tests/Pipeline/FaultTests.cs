@@ -24,6 +24,40 @@ public sealed class FaultTests
             await cluster.AssertStateAsync("one,three");
         });
 
+    [Fact]
+    public void A_fault_is_reported_for_ten_minutes_after_the_node_has_lost_leadership() =>
+        ToyCluster.Play(async cluster =>
+        {
+            cluster.OnExecute = static (name, _) =>
+            {
+                if (name == "a")
+                {
+                    throw new IOException("bad sector");
+                }
+            };
+            await ToyCluster.AssertRejectedAsync(RejectReason.ApplyHalted, cluster.WriteAsync("one"));
+            await cluster.WriteAsync("two");
+
+            await cluster.DelayAsync(5000);
+            Assert.NotEqual("a", cluster.Leader);
+            Assert.Contains("bad sector", cluster.Status("a").Problem, StringComparison.Ordinal);
+
+            await cluster.DelayAsync(600_000);
+            Assert.Null(cluster.Status("a").Problem);
+        });
+
+    [Fact]
+    public void A_follower_reports_that_its_state_machine_cannot_execute() =>
+        ToyCluster.Play(async cluster =>
+        {
+            cluster["b"].CanExecute = false;
+
+            await cluster.WriteAsync("one");
+
+            await cluster.AssertStateAsync("one");
+            Assert.Equal((false, true), (cluster.Status("b").Problem is null, cluster.Status("c").Problem is null));
+        });
+
     [Theory]
     [InlineData("b")]
     [InlineData("c")]

@@ -364,7 +364,7 @@ internal sealed partial class InputStory : IDisposable
 
         _cluster.CatchUp(step);
         if (
-            First.Digest() != _plain.Digest(ignoresSystemRowIds: _cluster is EffectsCluster)
+            First.Digest() != _plain.Digest()
             && Contents.Difference(First.Ask, sql => _plain.Ask(RequestOf(sql), []), hasOwnPieces: true)
                 is { } difference
         )

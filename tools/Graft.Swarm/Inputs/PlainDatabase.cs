@@ -176,19 +176,17 @@ internal sealed class PlainDatabase : IDisposable
     }
 
     /// <summary>Computes the digest that nodes use to compare their states.</summary>
-    internal UInt128 Digest(bool ignoresSystemRowIds = false) => Digest(_factory, _clock, ignoresSystemRowIds);
+    internal UInt128 Digest() => Digest(_factory, _clock);
 
-    /// <summary>
-    /// Returns the digest of a database file's schema and rows, without the rowids of SQLite's own tables.
-    /// </summary>
+    /// <summary>Returns the digest of a database file's schema and rows.</summary>
     internal static UInt128 DigestOf(byte[] file)
     {
         var clock = new StoppedClock();
         using ConnectionFactory factory = CreateFactory(clock, file);
-        return Digest(factory, clock, ignoresSystemRowIds: true);
+        return Digest(factory, clock);
     }
 
-    private static UInt128 Digest(ConnectionFactory factory, StoppedClock clock, bool ignoresSystemRowIds)
+    private static UInt128 Digest(ConnectionFactory factory, StoppedClock clock)
     {
         var reader = new Reader(
             factory.OpenReader(File),
@@ -198,10 +196,7 @@ internal sealed class PlainDatabase : IDisposable
             inline: true
         );
         reader.Begin();
-        using var digest = new LogicalDigest(reader, clock, long.MaxValue)
-        {
-            IgnoresSystemRowIds = ignoresSystemRowIds,
-        };
+        using var digest = new LogicalDigest(reader, clock, long.MaxValue);
         return Finished.Call(digest.ComputeAsync(CancellationToken.None));
     }
 

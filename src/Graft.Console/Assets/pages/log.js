@@ -263,6 +263,7 @@ export default function log(page) {
 /** @param {Entry} entry @param {boolean} isOpen @param {(isOpen: boolean) => void} onToggle */
 function describe(entry, isOpen, onToggle) {
   const { index, term, kind, time, session, sequence, bytes, text, values = [], error } = entry;
+  const tag = entry.void ? 'void' : error && 'failed';
   return h(
     'li',
     { key: index },
@@ -278,7 +279,7 @@ function describe(entry, isOpen, onToggle) {
         h(`span.term.term-${term % 6}`, { title: `Term ${term}` }, `t${term}`),
         h('time.quiet', { datetime: time, title: moment(time) }, time ? clock(time, true) : ''),
         text
-          ? h('code.log-text', error && h('span.tag.error-text', { title: error }, 'failed'), text)
+          ? h('code.log-text', tag && h('span.tag.error-text', { title: error }, tag), text)
           : h('span.log-text.quiet', meanings[kind] ?? kind),
         h('span.log-size.quiet', bytes === undefined ? '' : size(bytes)),
       ),
@@ -286,6 +287,7 @@ function describe(entry, isOpen, onToggle) {
         h(
           'div.log-details',
           error && h('p.error-text', `Failed without changing data: ${error}`),
+          entry.void && h('p.error-text', 'Void: committed, but without effect on any node.'),
           text && h('pre', text),
           values.length > 0 && h('pre.quiet', values.map(each => each.join(', ')).join('\n')),
           h(

@@ -3,8 +3,9 @@
 
 /**
  * @typedef {{ index: number, term: number, kind: string, time?: string, session?: string, sequence?: number,
- *   bytes?: number, text?: string, values?: string[][], error?: string }} Entry
+ *   bytes?: number, text?: string, values?: string[][], error?: string, void?: boolean }} Entry
  * `values`: each statement's parameter values, as SQL literals. `error`: why the write failed.
+ * `void`: the entry is committed, but has no effect.
  * @typedef {{ kind: string, text: string, showsOwn: boolean }} Filter
  * `showsOwn`: include internal entries, such as the no-op that starts a term.
  */
