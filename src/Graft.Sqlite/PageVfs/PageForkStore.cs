@@ -68,7 +68,11 @@ internal sealed class PageForkStore : IDisposable
         return true;
     }
 
-    /// <inheritdoc cref="ForkStore.NewAnswer"/>
+    /// <summary>
+    /// Creates spill storage for a result that the client reads slowly, charged to the current thread's principal.
+    /// Thread-safe.
+    /// </summary>
+    /// <returns>Null if the database has been closed.</returns>
     internal ScratchBytes? NewAnswer() =>
         _files.TryRetain()
             ? new ScratchBytes(_files.CreateTemporaryFile, 0, _resultBudget, TemporaryBudget.Current, _files.Release)
