@@ -112,9 +112,14 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     /// <summary>Records how many bytes inside the database are free for new rows.</summary>
     internal void SetReusable(long bytes) => Volatile.Write(ref _reusable, bytes);
 
-    /// <summary>Returns the size of the disk that holds a directory.</summary>
+    /// <summary>Returns the size of the disk that holds a directory, or that will hold it once it is created.</summary>
     internal static long SizeOf(string directory)
     {
+        while (!Directory.Exists(directory) && Path.GetDirectoryName(directory) is { Length: > 0 } parent)
+        {
+            directory = parent;
+        }
+
         try
         {
             return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(directory)! : directory).TotalSize;
