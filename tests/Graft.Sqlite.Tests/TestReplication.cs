@@ -2,8 +2,8 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>Chooses the replication mode in which the current test runs.</summary>
 /// <remarks>
-/// The suite uses effects replication, unless <c>GRAFT_TEST_REPLICATION=statements</c> is set. A test of a mechanism that
-/// only one mode has carries the trait <c>Replication</c>, and always runs in that mode.
+/// The suite uses effects replication, unless <c>GRAFT_TEST_REPLICATION=statements</c> is set. A test of a mechanism
+/// that only one mode has carries the trait <c>Replication</c>, and always runs in that mode.
 /// </remarks>
 internal static class TestReplication
 {
