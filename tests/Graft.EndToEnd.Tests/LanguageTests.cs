@@ -19,10 +19,8 @@ public sealed class LanguageTests
     {
         Prerequisite.RequireProgram(tool);
         using CancellationTokenSource bound = HangLimit.Start();
-        using var session = new PageSession
-        {
-            Environment = { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" },
-        };
+        using var session = new PageSession();
+        session.ForbidNewBuildServers();
 
         await AssertAsync(session, block => block.Language == language, bound.Token);
     }

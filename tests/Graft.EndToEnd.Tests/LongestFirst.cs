@@ -10,10 +10,16 @@ internal sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
     [
+        nameof(PackageTests),
+        nameof(ReleasedNodesTests),
         nameof(SessionTests),
         nameof(Busy),
         nameof(PodTests),
         nameof(PageTests),
+        nameof(TutorialTests),
+        nameof(EmergencyTests),
+        nameof(Programs.DatabaseFileTests),
+        nameof(SecurityTests),
     ];
 
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Graft.Client;
 using Graft.Network;
 using Graft.Testing;
@@ -7,7 +8,6 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>Publishes <c>tools/Graft.AotProcess</c> with Native AOT (requires clang or gcc) and runs it.</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
-[Collection(nameof(PackageBuilds))]
 public sealed class NativeAotTests : IAsyncDisposable
 {
     private const string Project = "Graft.AotProcess";
@@ -64,11 +64,10 @@ public sealed class NativeAotTests : IAsyncDisposable
         Assert.Equal("hello", await third.Process.SayAsync($"unprotect {cookie}", Bound));
     }
 
-    // Trimming and AOT warnings are errors here. A separate output tree keeps the ordinary build up to date.
+    // Trimming and AOT warnings are errors here. The libraries are already built, and other tests use their output.
     private async Task<string> PublishAsync()
     {
-        string artifacts = Path.Join(SourceTree.Root, "artifacts", "aot");
-        string output = Path.Join(artifacts, "program");
+        string output = Path.Join(SourceTree.Root, "artifacts", "aot");
         await ReleasedSources.RunAsync(
             "dotnet",
             SourceTree.Root,
@@ -77,9 +76,10 @@ public sealed class NativeAotTests : IAsyncDisposable
             $"tools/{Project}",
             "--output",
             output,
-            "--artifacts-path",
-            artifacts,
-            "--use-current-runtime",
+            "--runtime",
+            RuntimeInformation.RuntimeIdentifier,
+            "--no-dependencies",
+            "-p:BuildProjectReferences=false",
             "-nodeReuse:false",
             "-p:PublishAot=true",
             "-p:Optimize=false",

@@ -2,50 +2,15 @@ using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
-/// <summary>Installs and runs the packages that <c>./package</c> builds.</summary>
-[Collection(nameof(PackageBuilds))]
+/// <summary>Installs and runs the packages of the command that <c>./package</c> builds.</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
-public sealed class PackageTests : IClassFixture<PackageTests.SharedFiles>, IDisposable
+public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
 {
-    private static readonly (string Runtime, string File)[] Natives =
-    [
-        ("linux-x64", "libe_sqlite3.so"),
-        ("linux-arm64", "libe_sqlite3.so"),
-        ("linux-musl-x64", "libe_sqlite3.so"),
-        ("osx-x64", "libe_sqlite3.dylib"),
-        ("osx-arm64", "libe_sqlite3.dylib"),
-        ("win-x64", "e_sqlite3.dll"),
-        ("win-arm64", "e_sqlite3.dll"),
-    ];
-
     private readonly CancellationTokenSource _bound = HangLimit.Start();
-    private readonly PageSession _session = new();
+    private readonly PageSession _session;
 
-    public PackageTests(SharedFiles shared)
-    {
-        Prerequisite.RequireLinuxX64();
-
-        // At its default level, xz takes more than a minute for each Debian package (dpkg-deb(1), ENVIRONMENT). Older
-        // versions of dpkg-deb know only the level.
-        _session.Environment["DPKG_DEB_COMPRESSOR_TYPE"] = "gzip";
-        _session.Environment["DPKG_DEB_COMPRESSOR_LEVEL"] = "1";
-
-        // Prints the path of a package. Each kind is built once per test run.
-        _session.Environment["SHARED"] = shared.Root;
-        Type(
-            """
-            made() {
-              local path
-              [[ -f $SHARED/$1 ]] || { path=$("$GRAFT/package" "$1" | tail -n 1) && echo "$path" >"$SHARED/$1"; }
-              cat "$SHARED/$1"
-            }
-            """
-        );
-
-        // Remove the wrapper around the build output, so that only the packaged program is tested.
-        Type("rm graft");
-    }
+    public PackageTests(BuiltPackages packages) => _session = packages.NewSession();
 
     [Fact]
     public async Task An_archive_has_a_program_that_serves_without_an_installed_runtime()
@@ -100,8 +65,8 @@ public sealed class PackageTests : IClassFixture<PackageTests.SharedFiles>, IDis
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can install a package.");
         ReleasedSources released = await ReleasedSources.OfAsync(Settings.ReleasedCommit, _bound.Token);
-        _session.Environment["RELEASED"] = released.Package;
-        Type("mkdir -p layer/above layer/work layer/root && new=$(made deb) && old=$(\"$RELEASED\" deb | tail -n 1)");
+        _session.Environment["old"] = await released.BuildDebianPackageAsync(_bound.Token);
+        Type("mkdir -p layer/above layer/work layer/root && new=$(made deb)");
         _session.Write(
             "inside.sh",
             """
@@ -191,82 +156,8 @@ public sealed class PackageTests : IClassFixture<PackageTests.SharedFiles>, IDis
             "packed=$(made tool) && dotnet tool install Graft.Cli --tool-path tools --source \"$(dirname \"$packed\")\""
         );
         Type("tools/graft --version", "graft version 0.3.0 (commit 0123456789ab)\n");
-        Type("graft() { tools/graft \"$@\"; }; terminal graft start 127.0.0.1:8080 -c 127.0.0.1:8080");
+        Type("PATH=$PWD/tools:$PATH; terminal graft start 127.0.0.1:8080 -c 127.0.0.1:8080");
         Type("graft query 'SELECT 7 AS x' -q", "X\n7\n");
-        await _session.AssertAsync(_bound.Token);
-    }
-
-    [Fact]
-    public async Task The_embedding_tutorial_works_with_packages()
-    {
-        TypeSource();
-        TutorialTests.Type(_session, PageTests.Embedding, static text => text);
-        await _session.AssertAsync(_bound.Token);
-    }
-
-    [Fact]
-    public async Task A_new_project_stores_entities_with_packages_alone()
-    {
-        TypeSource();
-        Type("dotnet new console -o Shop && cd Shop");
-        Type("dotnet add package Graft.EntityFrameworkCore && dotnet add package Graft.TestServer");
-        _session.Write(
-            "Program.cs",
-            """
-            using Graft.TestServer;
-            using Microsoft.EntityFrameworkCore;
-
-            await using GraftTestServer server = await GraftTestServer.StartAsync();
-            using var shop = new Shop(new DbContextOptionsBuilder().UseGraft(server.ConnectionString).Options);
-            await shop.Database.EnsureCreatedAsync();
-            shop.Add(new Customer { Name = "ann" });
-            await shop.SaveChangesAsync();
-            Console.WriteLine(await shop.Customers.Select(customer => customer.Name).SingleAsync());
-
-            class Customer { public int Id { get; set; } public required string Name { get; set; } }
-            class Shop(DbContextOptions options) : DbContext(options)
-            {
-                public DbSet<Customer> Customers => Set<Customer>();
-            }
-
-            """
-        );
-        Type("dotnet build -warnaserror");
-        Type("bin/Debug/net10.0/Shop", "ann\n");
-        await _session.AssertAsync(_bound.Token);
-    }
-
-    [Fact]
-    public async Task The_template_runs_on_three_nodes_and_survives_the_loss_of_one()
-    {
-        TypeSource();
-        Type("dotnet new install Graft.Templates && dotnet new graft -o Tally && cd Tally");
-        TypeThreeNodes("dotnet run --no-build -lp node$node");
-        await _session.AssertAsync(_bound.Token);
-    }
-
-    [Fact]
-    public async Task The_program_of_the_template_runs_in_a_new_console_project()
-    {
-        TypeSource();
-        Type("dotnet new console -o Tally && cd Tally");
-        Type("dotnet add package Graft && dotnet add package Microsoft.Extensions.Hosting");
-        Type("cp \"$GRAFT\"/templates/graft/Program.cs .");
-        Type("mkdir Properties && cp \"$GRAFT\"/templates/graft/Properties/* Properties");
-        TypeThreeNodes("dotnet run --no-build -lp node$node");
-        await _session.AssertAsync(_bound.Token);
-    }
-
-    [Fact]
-    public async Task A_program_with_a_database_is_published_with_SQLite_for_each_platform()
-    {
-        TypeSource();
-        Type("dotnet new console -o Shop && cd Shop && dotnet add package Graft.EntityFrameworkCore");
-        foreach ((string runtime, string file) in Natives)
-        {
-            Type($"dotnet publish -r {runtime} --self-contained false -o {runtime} && test -s {runtime}/{file}");
-        }
-
         await _session.AssertAsync(_bound.Token);
     }
 
@@ -276,35 +167,5 @@ public sealed class PackageTests : IClassFixture<PackageTests.SharedFiles>, IDis
         _session.Dispose();
     }
 
-    // Each node gets its own process group, so that a kill also reaches the child process of dotnet.
-    private void TypeThreeNodes(string start)
-    {
-        Type("nodes=(127.0.0.1:4101 127.0.0.1:4102 127.0.0.1:4103); ports=(\"${nodes[@]#*:}\")");
-        Type("sed -i \"s/:4101/:${ports[0]}/; s/:4102/:${ports[1]}/; s/:4103/:${ports[2]}/\" Properties/launch*");
-        Type("dotnet build -warnaserror");
-        Type("totals() { grep -c ^total node$1.log; }; counts() { until (($(totals $1) > $2)); do sleep 0.1; done; }");
-        Type($"set -m; for node in 1 2 3; do {start} > node$node.log & pids[node]=$!; counts $node 1; done");
-        Type("kill -9 -- -${pids[1]}; counts 2 $(($(totals 2) + 2)) && counts 3 $(($(totals 3) + 2))");
-        Type("grep -h ^total node?.log | sort | uniq -d");
-        Type("kill -- -${pids[2]} -${pids[3]}; wait ${pids[2]} ${pids[3]}");
-    }
-
-    // Isolate NuGet's settings and package cache from the user's. No build server may outlive the test run, so use the
-    // compiler server only if ./test owns it.
-    private void TypeSource()
-    {
-        Type("packages=$(made nuget) && export HOME=\"$PWD\" NUGET_PACKAGES=\"$SHARED/cache\"");
-        Type("export MSBUILDDISABLENODEREUSE=1; [[ -n $SharedCompilationId ]] || export UseSharedCompilation=false");
-        Type("dotnet nuget add source \"$packages\" --name graft");
-    }
-
     private void Type(string text, string shown = "") => _session.Type(new PageCommand(text, shown));
-
-    /// <summary>A directory with the paths of the packages built so far, and an initially empty NuGet cache.</summary>
-    public sealed class SharedFiles : IDisposable
-    {
-        internal string Root { get; } = Directory.CreateTempSubdirectory("graft-packages-").FullName;
-
-        public void Dispose() => Directory.Delete(Root, recursive: true);
-    }
 }

@@ -30,11 +30,21 @@ internal sealed partial class PageSession : IDisposable
 
     private const string Marker = "## the next command of the page: ";
 
-    // Merge standard error into the output, as a terminal does. Kill the page's background jobs when the shell exits.
+    // Merge standard error into the output, as a terminal does. Kill the page's background jobs when the shell exits,
+    // with their descendants: a job that runs a shell function is a subshell, and the program is its child.
     private const string Prelude = $$"""
         exec 2>&1
         set -o pipefail
-        trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT
+        kill_trees() {
+          local pid children
+          for pid; do
+            kill -STOP "$pid" || continue
+            children=$(pgrep -P "$pid")
+            kill -9 "$pid"
+            kill_trees $children
+          done
+        }
+        trap 'kill_trees $(jobs -p) 2>/dev/null' EXIT
         next() { local status=$?; printf '\n%s%s\n' '{{Marker}}' "$status"; return $status; }
         terminal() {
           local said; said=$(mktemp -p "$PWD/.terminals")
@@ -71,6 +81,19 @@ internal sealed partial class PageSession : IDisposable
 
     /// <summary>Maps an address in the page to a real one. Unmapped addresses get a free port.</summary>
     internal void Map(string shown, string real) => _ports[shown] = real;
+
+    /// <summary>
+    /// Keeps the session's builds from starting servers that would outlive the test run. They use a compiler server
+    /// only if <c>./test</c> has one, which it stops at the end.
+    /// </summary>
+    internal void ForbidNewBuildServers()
+    {
+        Environment["MSBUILDDISABLENODEREUSE"] = "1";
+        if (string.IsNullOrEmpty(System.Environment.GetEnvironmentVariable("SharedCompilationId")))
+        {
+            Environment["UseSharedCompilation"] = "false";
+        }
+    }
 
     internal void Write(string file, string text) =>
         _script.Append("cat > ").Append(file).Append(" <<'END OF FILE'\n").Append(text).Append("END OF FILE\n");

@@ -10,7 +10,6 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>
 /// Compares this build with nodes built from <see cref="Settings.ReleasedCommit"/>, and upgrades a cluster of them.
 /// </summary>
-[Collection(nameof(PackageBuilds))]
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
 [Trait("Uses", "Release")]
@@ -150,7 +149,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         return await File.ReadAllLinesAsync(path + ".decided", _nodes.Bound);
     }
 
-    private Task RunTestAsync(string program, string test, string variable, string value) =>
+    private Task<string> RunTestAsync(string program, string test, string variable, string value) =>
         ReleasedSources.RunAsync(
             "env",
             SourceTree.Root,

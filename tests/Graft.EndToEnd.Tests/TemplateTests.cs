@@ -3,7 +3,9 @@ using Graft.Testing;
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>Tests the project that <c>dotnet new graft</c> creates.</summary>
-/// <remarks><see cref="ExampleTests"/> run its program, and <see cref="PackageTests"/> do so with packages.</remarks>
+/// <remarks>
+/// <see cref="ExampleTests"/> run its program, and <see cref="NuGetPackageTests"/> do so with packages.
+/// </remarks>
 [Trait("Tier", "All")]
 public sealed class TemplateTests
 {

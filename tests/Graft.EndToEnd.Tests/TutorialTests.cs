@@ -17,18 +17,13 @@ public sealed partial class TutorialTests
     public async Task The_tutorial_works_as_documented(string page)
     {
         using CancellationTokenSource bound = HangLimit.Start();
-        using var session = new PageSession
-        {
-            // The repository is already built, and other tests use its output. No build server may outlive the test.
-            Environment =
-            {
-                ["BuildProjectReferences"] = "false",
-                ["MSBUILDDISABLENODEREUSE"] = "1",
-                ["UseSharedCompilation"] = "false",
-            },
-        };
+        using var session = new PageSession();
+        session.ForbidNewBuildServers();
 
-        // Building the packages takes a minute and PackageTests covers it, so use project references here.
+        // The repository is already built, and other tests use its output.
+        session.Environment["BuildProjectReferences"] = "false";
+
+        // Building the packages takes a minute and NuGetPackageTests covers it, so use project references here.
         Type(session, page, static text => Package().Replace(text, "add reference $$GRAFT/src/${name}/${name}.csproj"));
         await session.AssertAsync(bound.Token);
     }
