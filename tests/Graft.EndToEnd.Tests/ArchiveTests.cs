@@ -171,8 +171,12 @@ public sealed class ArchiveTests
             }
         }
 
-        internal async Task<JsonElement> AskAsync(string path) =>
-            await _http.GetFromJsonAsync<JsonElement>(new Uri($"http://{nodes.Addresses[0]}{path}"), nodes.Bound);
+        // Unlike a write, this request isn't retried, so it has no timeout of its own.
+        internal async Task<JsonElement> AskAsync(string path)
+        {
+            using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
+            return await http.GetFromJsonAsync<JsonElement>(new Uri($"http://{nodes.Addresses[0]}{path}"), nodes.Bound);
+        }
 
         private async Task ExecuteAsync(string sql)
         {

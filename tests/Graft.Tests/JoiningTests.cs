@@ -269,7 +269,7 @@ public sealed class JoiningTests
                 // time out.
                 var other = new Thread(() => node!.Runtime.AllGroups());
                 other.Start();
-                isFree = other.Join(TimeSpan.FromSeconds(10));
+                isFree = other.Join(Graft.Testing.HangLimit.Duration);
                 return new TestMachine();
             };
             node = await world.StartAsync("a");

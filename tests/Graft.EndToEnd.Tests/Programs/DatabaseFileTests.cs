@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
 
@@ -20,9 +20,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("graft-database-files-").FullName;
     private readonly Dictionary<int, ProgramMachine> _machines = [];
-    private readonly CancellationTokenSource _bound = CancellationTokenSource.CreateLinkedTokenSource(
-        TestContext.Current.CancellationToken
-    );
+    private readonly CancellationTokenSource _bound = HangLimit.Start();
 
     private string[] _nodes = [];
 
@@ -100,11 +98,8 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
     private void Begin(int machines)
     {
-        Assert.SkipUnless(
-            OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "graft run requires Linux on x64."
-        );
-        _bound.CancelAfter(TimeSpan.FromMinutes(5));
+        Prerequisite.RequireLinuxX64();
+        Prerequisite.RequireProgram("python3");
         _nodes = [.. Enumerable.Range(0, machines).Select(static _ => $"{PageSession.FindPort()}")];
     }
 
