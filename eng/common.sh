@@ -7,6 +7,10 @@ readonly root
 # The options for publishing an executable that runs on this machine.
 readonly for_this_machine=(--use-current-runtime --self-contained false -p:PublishReadyToRun=true)
 
+# Skips the checks that don't affect the compiler's output: the analyzers and the flow analysis of nullable references.
+# ./test --all runs them.
+readonly without_checks=(-p:RunAnalyzers=false -p:Nullable=annotations)
+
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 
 # Exits unless an SDK is installed that global.json accepts.
@@ -106,7 +110,7 @@ publish() {
   mkdir -p "$published.new"
   touch "$published.new/.built"
   shows_progress=true build_quietly publish "$project" --configuration Release "$@" \
-    -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -p:NuGetAudit=false -p:DebugType=none \
+    "${without_checks[@]}" -p:GenerateDocumentationFile=false -p:NuGetAudit=false -p:DebugType=none \
     -p:ArtifactsPath="${build_tree:-$published-build}" --output "$published.new"
   rm -rf "$published"
   mv "$published.new" "$published"

@@ -2,9 +2,20 @@
 # The functions of ./test, which sets $logs, defines run_job, and runs in the repository's root.
 # shellcheck disable=SC2154
 
-# The projects that take longest start first, so that none is left running alone at the end.
-readonly slowest=(EndToEnd Server Sqlite Simulation Storage Console Supervisor)
+# Jobs that mostly compute, in virtual time. They run at a lower priority, so they fill the gaps while other jobs wait
+# for timers and child processes. The longest jobs start first, so that none is left running alone at the end.
+readonly batch_jobs=(
+  Graft.Sqlite.Tests Graft.Simulation.Tests statement-replication Graft.Storage.Tests Graft.Pages.Tests
+  Graft.Archive.Tests Graft.DatabasePages.Tests Graft.Coordination.Tests formatting Graft.Consensus.Tests
+  Graft.Client.Tests Graft.Architecture.Tests
+)
+# The longest of the other jobs.
+readonly longest_jobs=(
+  packages Graft.EndToEnd.Tests older-release Graft.Server.Tests specification Graft.Console.Tests
+  Graft.Supervisor.Tests Graft.Data.Tests Graft.Tests Graft.Cli.Tests
+)
 
+readonly times=artifacts/test-times.txt
 readonly cli_output=artifacts/bin/Graft.Cli/release precompiled=artifacts/precompiled
 
 # give_up MESSAGE
@@ -35,12 +46,9 @@ project_named() {
 # The console's tests need a browser, so the default tier leaves them out.
 projects_of_tier() {
   local names=" " file name
-  for name in "${slowest[@]}"; do
-    names+="Graft.$name.Tests "
-  done
   for file in tests/*/*.csproj; do
     name=${file##*/}
-    [[ $names == *" ${name%.csproj} "* ]] || names+="${name%.csproj} "
+    names+="${name%.csproj} "
   done
   [[ $1 != default ]] || names=${names/ Graft.Console.Tests / }
   echo "${names# }"
@@ -92,7 +100,7 @@ write_solution() {
 install_tools() {
   local missing=() each
   for each in strace shellcheck zsh chromium python3 curl openssl gcc make node:nodejs npm go:golang-go \
-    script:bsdutils systemd-analyze:systemd; do
+    pgrep:procps script:bsdutils systemd-analyze:systemd; do
     command -v "${each%:*}" >/dev/null || missing+=("${each#*:}")
   done
   ((${#missing[@]} > 0)) || return 0
@@ -131,7 +139,7 @@ precompile() {
       AWSSDK.* | Google.* | Grpc.* | OpenTelemetry* | YamlDotNet.* | Yarp.*) ;; # Few tests use these.
       *.dll) echo "$name" ;;
     esac
-  done | xargs -P "$(getconf _NPROCESSORS_ONLN)" -I {} \
+  done | xargs -P "$(core_count)" -I {} \
     "$crossgen" "$cli_output/{}" "-o:$precompiled/{}" "@$precompiled/options.rsp" >/dev/null || return
   touch $precompiled/.made
 }
@@ -158,15 +166,81 @@ link_precompiled() {
   done
 }
 
+# Prints a new directory in memory, or nothing if the user has set TMPDIR or /dev/shm is unsuitable. Containers often
+# limit /dev/shm to 64 MB and mount it with noexec, for which the -x test fails.
+make_memory_directory() {
+  local directory available
+  [[ -z ${TMPDIR:-} && -d /dev/shm ]] || return 0
+  available=$(df -P -k /dev/shm | { read -r _ && read -r _ _ _ kilobytes _ && echo "$kilobytes"; }) || return 0
+  ((available >= 4 * 1024 * 1024)) || return 0
+  directory=$(mktemp -d /dev/shm/graft.XXXXXX 2>/dev/null) || return 0
+  if touch "$directory/probe" && chmod +x "$directory/probe" && [[ -x $directory/probe ]]; then
+    echo "$directory"
+  else
+    rm -rf "$directory"
+  fi
+}
+
+# Starts a new table of times.
+reset_times() {
+  mkdir -p "${times%/*}"
+  {
+    echo "# Seconds. 'user' and 'system' omit orphaned processes, such as the compiler server. 'idle' is the idle time"
+    echo "# of all $(core_count) cores while the step ran (Linux only). 'tests' is the total of the jobs."
+    printf '%-34s %6s %6s %6s %6s %6s\n' step start wall user system idle
+  } >"$times"
+}
+
+# timed NAME COMMAND...
+# Runs a command, adds a row to the table of times, and returns the command's exit code.
+timed() {
+  local TIMEFORMAT='%0R %0U %0S' started=$SECONDS status=0 idle wall user system
+  idle=$(idle_seconds)
+  { time "${@:2}" 2>&4 4>&- || status=$?; } 4>&2 2>"$logs/$1.time"
+  read -r wall user system < <(tail -n 1 "$logs/$1.time")
+  printf '%-34s %6d %6s %6s %6s %6d\n' "$1" "$started" "$wall" "$user" "$system" $(($(idle_seconds) - idle)) \
+    >>"$times"
+  return "$status"
+}
+
+# The idle and I/O wait time of all cores since boot. /proc/stat counts hundredths of a second (proc_stat(5)).
+idle_seconds() {
+  local idle=0 waiting=0
+  [[ ! -r /proc/stat ]] || read -r _ _ _ _ idle waiting _ </proc/stat
+  echo $(((idle + ${waiting:-0}) / 100))
+}
+
+core_count() {
+  getconf _NPROCESSORS_ONLN
+}
+
+# is_among WORD [CANDIDATE]...
+is_among() {
+  [[ " ${*:2} " == *" $1 "* ]]
+}
+
 # run_jobs JOB...
 # Runs each job once and stores its output in $logs. A single job prints its output as it runs.
 run_jobs() {
   if (($# == 1)); then
-    run_job "$1" </dev/null 2>&1 | tee "$logs/$1" || touch "$logs/$1.failed"
-  else
-    # One worker more than there are cores, because many tests wait for child processes or for the disk.
-    run_workers $(($(getconf _NPROCESSORS_ONLN) + 1)) "$@" 3>&1
+    timed "$1" run_job "$1" </dev/null 2>&1 | tee "$logs/$1" || touch "$logs/$1.failed"
+    return
   fi
+
+  local job batch="" others="" cores extra=0
+  for job in "${batch_jobs[@]}"; do
+    ! is_among "$job" "$@" || batch+=" $job"
+  done
+  for job in "${longest_jobs[@]}" "$@"; do
+    ! is_among "$job" "$@" || is_among "$job" "$batch" "$others" || others+=" $job"
+  done
+
+  # Each kind of job has one worker per core, which helps with the other kind once its own has run out. The package
+  # tests would occupy a worker for most of the run.
+  cores=$(core_count)
+  ! is_among packages "$@" || extra=1
+  # shellcheck disable=SC2086 # Split into job names.
+  { run_workers $((cores + extra)) $others $batch | run_workers "$cores" $batch $others; } 3>&1
 }
 
 # run_workers COUNT JOB...
@@ -184,7 +258,7 @@ run_worker() {
   for job in "$@"; do
     mkdir "$logs/$job.claimed" 2>/dev/null || continue
     started=$SECONDS
-    if run_job "$job" </dev/null >"$logs/$job" 2>&1 3>&-; then
+    if timed "$job" run_job "$job" </dev/null >"$logs/$job" 2>&1 3>&-; then
       grep -A 1 '^skipped ' "$logs/$job" | grep -v '^--$' || true
     else
       touch "$logs/$job.failed"
@@ -230,7 +304,7 @@ summarize() {
 
   summary=$(totals "$@")
   [[ $summary != "0 passed, 0 failed" ]] || give_up "No test ran."
-  echo "Finished in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+  echo "Finished in $((SECONDS / 60)) min $((SECONDS % 60)) s. The time of each job is in $times"
   echo "$summary"
   [[ $summary == *", 0 failed"* ]]
 }

@@ -1,6 +1,7 @@
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>Backups, restores, dumps and imports of a live cluster.</summary>
+[Trait("Tier", "All")]
 public sealed class DataSafetyTests : IAsyncDisposable
 {
     private readonly GraftNodes _nodes = new();

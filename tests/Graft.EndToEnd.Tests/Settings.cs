@@ -16,8 +16,8 @@ internal static class Settings
     /// <summary>The size of the largest writes under effects replication, in MiB; zero to skip those tests.</summary>
     internal static int WriteSize => Number("GRAFT_WRITE_MB", 0);
 
-    /// <summary>Whether to install the third-party applications that ./test skips by default.</summary>
-    internal static bool HasAllApplications => Number("GRAFT_APPLICATIONS", 0) != 0;
+    /// <summary>Whether to install and run third-party applications.</summary>
+    internal static bool HasApplications => Number("GRAFT_APPLICATIONS", 0) != 0;
 
     /// <summary>Whether to start pods in every order instead of just one.</summary>
     internal static bool HasAllPodOrders => Number("GRAFT_POD_ORDERS", 0) != 0;
@@ -27,7 +27,7 @@ internal static class Settings
         Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit ? commit : "782ee02e";
 
     /// <summary>The number of random scripts used to compare releases.</summary>
-    internal static int Scripts => Number("GRAFT_SQL_SCRIPTS", 200);
+    internal static int Scripts => Number("GRAFT_SQL_SCRIPTS", TestTier.Size(quick: 100, all: 100, soak: 200));
 
     internal static TimeSpan ChaosDurationOr(int seconds) =>
         TimeSpan.FromSeconds(Number("GRAFT_CHAOS_SECONDS", seconds));

@@ -82,7 +82,8 @@ public sealed class GeneratedDumpTests : IDisposable
     [Fact]
     public void Dumps_and_copies_of_random_databases_preserve_the_content()
     {
-        string dumps = Environment.GetEnvironmentVariable("GRAFT_DUMPS") ?? TestTier.Size(quick: "15", all: "50");
+        string dumps = Environment.GetEnvironmentVariable("GRAFT_DUMPS")
+            ?? TestTier.Size(quick: "15", all: "30", soak: "50");
         ulong count = ulong.Parse(dumps, CultureInfo.InvariantCulture);
         int tables = 0;
         var failures = new List<string>();

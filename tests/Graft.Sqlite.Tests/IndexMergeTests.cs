@@ -46,11 +46,13 @@ public sealed class IndexMergeTests
     [MemberData(nameof(Scripts))]
     public async Task A_batch_can_be_committed_whatever_an_index_has_merged(string[] texts)
     {
-        foreach (string module in new[] { "fts3", "fts4", "fts5" })
+        // The default tier uses only FTS3, which creates its _stat table on demand.
+        string[] modules = TestTier.IsAll ? ["fts3", "fts4", "fts5"] : ["fts3"];
+        foreach (string module in modules)
         {
             foreach (bool isOne in new[] { true, false })
             {
-                for (ulong seed = 1; seed <= TestTier.Size(quick: 1UL, all: 3UL); seed++)
+                for (ulong seed = 1; seed <= TestTier.Size(quick: 1UL, all: 1UL, soak: 3UL); seed++)
                 {
                     await Agreement.OfAsync(ScriptOf(module, texts, isOne), seed, likePlain: false);
                 }

@@ -6,7 +6,7 @@ const string Usage = """
       ./specification              all of them, which takes minutes
       ./specification Find Json    those with one of these words in CLASS.METHOD
       ./specification --part=2/10  the second of ten parts
-      ./specification --sample     a minute of them: what ./test --all runs
+      ./specification --sample     a minute of them: what ./test --long runs
       ./specification --microsoft  on Microsoft's provider for SQLite, for comparison
       ./specification --compare    runs nothing: compares the last results of both providers
 

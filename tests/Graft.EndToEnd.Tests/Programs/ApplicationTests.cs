@@ -21,19 +21,14 @@ public sealed class ApplicationTests
     public Task MediaWiki_keeps_acknowledged_writes_when_its_machine_dies() => AssertNothingLostAsync(new MediaWiki());
 
     [Fact]
-    public Task Gitea_keeps_acknowledged_writes_on_failover() => AssertOtherAsync(new Gitea());
+    public Task Gitea_keeps_acknowledged_writes_on_failover() => AssertNothingLostAsync(new Gitea());
 
     [Fact]
-    public Task Wagtail_keeps_acknowledged_writes_on_failover() => AssertOtherAsync(new Wagtail());
-
-    private static Task AssertOtherAsync(IApplication application)
-    {
-        Assert.SkipUnless(Settings.HasAllApplications, "Runs under ./test --long, or with GRAFT_APPLICATIONS=1.");
-        return AssertNothingLostAsync(application);
-    }
+    public Task Wagtail_keeps_acknowledged_writes_on_failover() => AssertNothingLostAsync(new Wagtail());
 
     private static async Task AssertNothingLostAsync(IApplication application)
     {
+        Assert.SkipUnless(Settings.HasApplications, "Runs under ./test --long, or with GRAFT_APPLICATIONS=1.");
         Prerequisite.RequireLinuxX64();
         using CancellationTokenSource bound = HangLimit.Start();
         await application.InstallAsync(new Installation(bound.Token));

@@ -5,7 +5,7 @@ using Graft.Testing;
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>
-/// Installs third-party applications, once for all runs. Only <c>./test --all</c> installs system packages.
+/// Installs third-party applications, once for all runs. The default tier installs no system packages.
 /// </summary>
 internal sealed class Installation(CancellationToken cancellation)
 {

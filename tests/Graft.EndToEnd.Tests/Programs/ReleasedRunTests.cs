@@ -5,6 +5,7 @@ using Graft.Testing;
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>Starts <c>graft run</c> in a directory that a released version wrote (<c>tests/Releases</c>).</summary>
+[Trait("Tier", "All")]
 public sealed class ReleasedRunTests
 {
     private const string Done = "The application has read both databases";

@@ -132,7 +132,7 @@ public sealed class StoreFaultTests
         foreach (string path in driver.Disk.VisibleFiles)
         {
             int length = driver.Disk.ReadDurable(path).Length;
-            for (int offset = 0; offset < length; offset += TestTier.Size(61, 1))
+            for (int offset = 0; offset < length; offset += TestTier.Size(quick: 61, all: 3, soak: 1))
             {
                 SimulatedDisk fork = driver.Disk.Fork();
                 fork.FlipBit(path, offset, offset % 8);

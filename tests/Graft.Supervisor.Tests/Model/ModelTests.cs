@@ -8,7 +8,7 @@ namespace Graft.Supervisor.Tests;
 /// </summary>
 public sealed class ModelTests
 {
-    private static readonly int Seeds = TestTier.Size(quick: 600, all: 3000);
+    private static readonly int Seeds = TestTier.Size(quick: 600, all: 1500, soak: 3000);
 
     [Theory]
     [InlineData(512, false)]
