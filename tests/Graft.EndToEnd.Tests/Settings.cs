@@ -17,7 +17,7 @@ internal static class Settings
     internal static int WriteSize => Number("GRAFT_WRITE_MB", 0);
 
     /// <summary>Whether to install and run third-party applications.</summary>
-    internal static bool HasApplications => Number("GRAFT_APPLICATIONS", 0) != 0;
+    internal static bool HasAllApplications => Number("GRAFT_APPLICATIONS", 0) != 0;
 
     /// <summary>Whether to start pods in every order instead of just one.</summary>
     internal static bool HasAllPodOrders => Number("GRAFT_POD_ORDERS", 0) != 0;

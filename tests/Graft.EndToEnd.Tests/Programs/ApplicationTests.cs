@@ -28,7 +28,7 @@ public sealed class ApplicationTests
 
     private static async Task AssertNothingLostAsync(IApplication application)
     {
-        Assert.SkipUnless(Settings.HasApplications, "Runs under ./test --long, or with GRAFT_APPLICATIONS=1.");
+        Assert.SkipUnless(Settings.HasAllApplications, "Runs under ./test --long, or with GRAFT_APPLICATIONS=1.");
         Prerequisite.RequireLinuxX64();
         using CancellationTokenSource bound = HangLimit.Start();
         await application.InstallAsync(new Installation(bound.Token));
