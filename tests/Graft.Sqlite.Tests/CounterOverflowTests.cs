@@ -12,7 +12,11 @@ public sealed class CounterOverflowTests
             OpenFlags.ReadWrite | OpenFlags.Create,
             vfs: null
         );
-        using var hooks = new WriterHooks(connection, SqlRules.Newest);
+        using var hooks = new WriterHooks(
+            connection,
+            SqlRules.Newest,
+            new TemporarySchema(null, isAllowed: false, null)
+        );
         hooks.BeginEntry(seed: 1);
         connection.Execute("CREATE TABLE t(a); INSERT INTO t VALUES (1), (2), (3)");
 

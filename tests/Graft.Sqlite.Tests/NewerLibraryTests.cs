@@ -23,6 +23,7 @@ public sealed class NewerLibraryTests
     [InlineData("pow(2, 0.5)")]
     [InlineData("log(2, 10)")]
     [InlineData("sin(1)")]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Platform_dependent_math_is_allowed_only_in_queries(string expression)
     {
         await using TestDatabase database = await OpenAsync();

@@ -16,11 +16,6 @@ public sealed class RefusalTests
             { "ATTACH 'other.db' AS o", SqlErrors.Standard.AttachNotAllowed },
             { "ATTACH ':memory:' AS o", SqlErrors.Standard.AttachNotAllowed },
             { "DETACH main", SqlErrors.Standard.AttachNotAllowed },
-            { "CREATE TEMP TABLE q(a)", SqlErrors.Standard.TemporaryObject },
-            { "CREATE TEMPORARY VIEW q AS SELECT 1", SqlErrors.Standard.TemporaryObject },
-            { "CREATE TEMP TRIGGER q AFTER INSERT ON t BEGIN SELECT 1; END", SqlErrors.Standard.TemporaryObject },
-            { "CREATE TABLE temp.q(a)", SqlErrors.Standard.TemporaryObject },
-            { "CREATE VIRTUAL TABLE temp.q USING fts5(a)", SqlErrors.Standard.TemporaryObject },
             { "SAVEPOINT s", SqlErrors.Standard.SavepointNotAllowed },
             { "RELEASE graft_entry", SqlErrors.Standard.SavepointNotAllowed },
             { "ROLLBACK TO graft_entry", SqlErrors.Standard.SavepointNotAllowed },
@@ -45,7 +40,6 @@ public sealed class RefusalTests
             { "CREATE VIRTUAL TABLE _graft USING fts5(a)", SqlErrors.Standard.ReservedName },
             { "SELECT value FROM t, (SELECT * FROM _graft_setting)", SqlErrors.Standard.ReservedName },
             { "EXPLAIN SELECT 1", SqlErrors.Standard.ExplainInWrite },
-            { "EXPLAIN QUERY PLAN SELECT * FROM t", SqlErrors.Standard.ExplainInWrite },
         };
 
     [Theory]
@@ -60,30 +54,17 @@ public sealed class RefusalTests
         "fts3_tokenizer isn't allowed because all nodes must run the same code; "
             + "use an extension that is built into SQLite"
     )]
-    [InlineData(
-        "CREATE VIRTUAL TABLE d USING dbstat",
-        "the module dbstat isn't allowed because its results can differ between nodes"
-    )]
-    [InlineData(
-        "CREATE VIRTUAL TABLE d USING fts3tokenize",
-        "the module fts3tokenize isn't allowed because its results can differ between nodes"
-    )]
+    [InlineData("CREATE VIRTUAL TABLE d USING dbstat", "the module dbstat isn't allowed because it reads one node's")]
+    [InlineData("PRAGMA temp.user_version=1", "PRAGMA temp.user_version isn't allowed here: ")]
+    [InlineData("PRAGMA integrity_check", "PRAGMA integrity_check isn't allowed here: ")]
     [InlineData("PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys=OFF lasts for one request")]
     [InlineData("PRAGMA recursive_triggers=ON", "PRAGMA recursive_triggers=ON lasts for one request")]
     [InlineData("PRAGMA /**/ secure_delete=ON", "PRAGMA secure_delete isn't allowed here: ")]
     [InlineData("PRAGMA ignore_check_constraints=ON", "PRAGMA ignore_check_constraints isn't allowed here: ")]
     [InlineData("PRAGMA case_sensitive_like=ON", "PRAGMA case_sensitive_like isn't allowed here: ")]
-    [InlineData("PRAGMA page_count", "PRAGMA page_count isn't allowed here: ")]
     [InlineData("PRAGMA data_version", "PRAGMA data_version isn't allowed here: ")]
     [InlineData("PRAGMA main.data_version", "PRAGMA data_version isn't allowed here: ")]
-    [InlineData("SELECT * FROM pragma_page_count", "PRAGMA page_count isn't allowed here: ")]
-    [InlineData("SELECT * FROM pragma_freelist_count()", "PRAGMA freelist_count isn't allowed here: ")]
     [InlineData("SELECT * FROM pragma_data_version", "PRAGMA data_version isn't allowed here: ")]
-    [InlineData("SELECT * FROM pragma_compile_options", "PRAGMA compile_options isn't allowed here: ")]
-    [InlineData(
-        "WITH x AS (SELECT * FROM pragma_database_list) SELECT * FROM x",
-        "PRAGMA database_list isn't allowed here: "
-    )]
     public async Task A_forbidden_statement_fails_with_Grafts_message(string sql, string message)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -334,7 +315,7 @@ public sealed class RefusalTests
         {
             { "ATTACH 'x' AS y", SqlErrors.Standard.AttachNotAllowed, ResultCode.Authorization },
             { "SELECT * FROM _graft_row", SqlErrors.Standard.ReservedName, ResultCode.Authorization },
-            { "CREATE TEMP TABLE q(a)", SqlErrors.Standard.TemporaryObject, ResultCode.Authorization },
+            { "CREATE TEMP TABLE q(a)", QueryErrors.ReadOnly, ResultCode.ReadOnly },
         };
 
     [Theory]
@@ -342,6 +323,12 @@ public sealed class RefusalTests
     [InlineData("INSERT INTO t VALUES (1)", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("CREATE TABLE q(a)", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("DELETE FROM t RETURNING a", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
+    [InlineData("ALTER TABLE t ALTER COLUMN a TO a TEXT", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
+    [InlineData(
+        "CREATE TEMP TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; END",
+        QueryErrors.ReadOnly,
+        ResultCode.ReadOnly
+    )]
     [InlineData("ANALYZE", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("VACUUM", "", ResultCode.Error)]
     [InlineData("VACUUM INTO '/tmp/graft-copy.db'", "", ResultCode.Error)]

@@ -237,7 +237,7 @@ public sealed class RulesTests
         ];
         Assert.True(modules.Length > 5 && functions.Length > 100 && pragmas.Length > 50);
         return $"""
-            modules: {string.Join(' ', modules.Where(static name => Modules.IsAllowed(Encoding.UTF8.GetBytes(name))))}
+            modules: {string.Join(' ', modules.Where(name => Modules.IsAllowed(Encoding.UTF8.GetBytes(name), rules)))}
             functions refused: {string.Join(
                 ' ',
                 functions.Where(static name =>

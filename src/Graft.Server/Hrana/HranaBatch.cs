@@ -172,17 +172,24 @@ internal static class HranaBatch
         }
     }
 
-    // Returns null if the batch isn't a recognized transaction, or the result exceeds the limit for one request. The
-    // steps then run one by one.
+    // Returns null if the batch needn't run as one request, or a transaction's result exceeds the limit for one
+    // request. The steps then run one by one.
     private static async ValueTask<StepOutcome[]?> TryRunKnownAsync(
         ISqlConnection connection,
         IReadOnlyList<HranaStep> steps,
         CancellationToken cancellation
     )
     {
-        if (!connection.IsAutocommit || KnownTransaction.Find(steps) is not { } known)
+        if (!connection.IsAutocommit)
         {
             return null;
+        }
+
+        if (KnownTransaction.Find(steps) is not { } known)
+        {
+            return TemporaryBatch.Find(steps) is { } statements
+                ? await TemporaryBatch.RunAsync(connection, steps, statements, cancellation)
+                : null;
         }
 
         try

@@ -10,6 +10,7 @@ internal sealed class SqlConnection : ISqlConnection
     private readonly Caller _caller;
     private readonly (string User, string Address) _asker;
     private readonly ConnectionPragmas _pragmas = new();
+    private readonly MissingCopies _missingCopies = new();
     private readonly ConnectionCounters _counters;
     private readonly SingleStatements _singles;
     private readonly ConnectionTransaction _transaction;
@@ -30,7 +31,8 @@ internal sealed class SqlConnection : ISqlConnection
 
     public bool IsAutocommit => !_transaction.IsOpen;
 
-    public ConnectionNumbers? Portable => IsAutocommit && _pragmas.AreDefault ? _counters.Numbers : null;
+    public ConnectionNumbers? Portable =>
+        IsAutocommit && _pragmas.AreDefault && _missingCopies.IsEmpty ? _counters.Numbers : null;
 
     /// <summary>
     /// The memory lease for query results outside a transaction. If null, their memory isn't accounted for.
@@ -98,7 +100,7 @@ internal sealed class SqlConnection : ISqlConnection
             yield break;
         }
 
-        if (_counters.Validate([statement]) is { } unknown)
+        if ((_counters.Validate([statement]) ?? _missingCopies.Validate(statement.Sql)) is { } unknown)
         {
             yield return unknown;
             yield break;
@@ -117,6 +119,11 @@ internal sealed class SqlConnection : ISqlConnection
         {
             foreach (SqlResult result in piece.Refusal is { } refusal ? [.. piece.Results, refusal] : piece.Results)
             {
+                if (isAlone && result is SqlFailure)
+                {
+                    _missingCopies.RecordFailure(statement.Sql);
+                }
+
                 yield return _counters.Record(result, statement.Sql);
             }
         }
@@ -132,13 +139,15 @@ internal sealed class SqlConnection : ISqlConnection
 
     // Counts the statements to send in one request. Inside a transaction, that is every statement up to the next pragma
     // or transaction control statement, which saves round trips. Outside a transaction, only statements that must take
-    // effect together are joined.
+    // effect together are joined, and those that may need a temporary object.
     private int CountJoined(ReadOnlySpan<(int Item, SqlStatement Statement)> statements)
     {
         int count = 1;
         if (
             statements.Length > 1
-            && (!IsAutocommit || _pragmas.JoinsStatements)
+            && (
+                !IsAutocommit || _pragmas.JoinsStatements || MissingCopies.CreatesTemporary(statements[0].Statement.Sql)
+            )
             && !MustRunAlone(statements[0].Statement)
         )
         {
@@ -161,6 +170,7 @@ internal sealed class SqlConnection : ISqlConnection
                 : _pragmas.TryHandleInTransaction(statement.Sql);
         }
 
+        _missingCopies.Clear();
         var options = new SqlTransactionOptions
         {
             User = _caller.UserOfWrites,
@@ -189,7 +199,11 @@ internal sealed class SqlConnection : ISqlConnection
         CancellationToken cancellation
     )
     {
-        if (_counters.Validate(statements) is { } unknown)
+        // An atomic request may be the corrected form of a rebuild that failed.
+        if (
+            (_counters.Validate(statements) ?? (isOne ? null : _missingCopies.Validate(statements[0].Sql))) is
+            { } unknown
+        )
         {
             return new SqlAnswer([unknown], 0, null);
         }
@@ -199,6 +213,10 @@ internal sealed class SqlConnection : ISqlConnection
         {
             answer = await _singles.RunAsync(statements, _pragmas.Statements, isOne, cancellation);
             _pragmas.EndTransaction();
+            if (!isOne && answer.FirstFailure is not null)
+            {
+                _missingCopies.RecordFailure(statements[0].Sql);
+            }
         }
         else
         {

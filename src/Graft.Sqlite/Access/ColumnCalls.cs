@@ -14,15 +14,16 @@ internal static class ColumnCalls
         var tokens = new SqlTokens(isExact: true);
         foreach (SchemaObject schemaObject in objects)
         {
-            // The other forbidden functions can't run in a table's definition at all.
+            // The other forbidden functions can run only in the definition of a temporary table, which SQLite trusts.
             if (
                 schemaObject.Type.AsSpan().SequenceEqual("table"u8)
                 && !schemaObject.IsVirtual
                 && (
-                    SqlText.Contains(schemaObject.Sql, "geopoly_"u8)
+                    schemaObject.IsTemporary
+                    || SqlText.Contains(schemaObject.Sql, "geopoly_"u8)
                     || SqlText.Contains(schemaObject.Sql, "rtreecheck"u8)
                 )
-                && FirstCall(schemaObject.Sql, tokens) is { } function
+                && FirstCall(schemaObject.Sql, tokens, schemaObject.IsTemporary) is { } function
             )
             {
                 string table = NameText.Of(schemaObject.Name);
@@ -35,7 +36,7 @@ internal static class ColumnCalls
         return found;
     }
 
-    private static string? FirstCall(ReadOnlySpan<byte> sql, SqlTokens tokens)
+    private static string? FirstCall(ReadOnlySpan<byte> sql, SqlTokens tokens, bool isTemporary)
     {
         tokens.Read(sql);
         int expressionEnd = 0;
@@ -47,7 +48,11 @@ internal static class ColumnCalls
             }
 
             ReadOnlySpan<byte> name = SqlTokens.Name(sql, tokens[at]);
-            if (at < expressionEnd && (OwnNames.BeginsWith(name, "geopoly_"u8) || OwnNames.Is(name, "rtreecheck"u8)))
+            bool isForbidden =
+                OwnNames.BeginsWith(name, "geopoly_"u8)
+                || OwnNames.Is(name, "rtreecheck"u8)
+                || (isTemporary && Modules.WhyNotCall(name, SqlErrors.Standard) is not null);
+            if (at < expressionEnd && isForbidden)
             {
                 return NameText.Of(name);
             }

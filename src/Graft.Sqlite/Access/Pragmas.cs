@@ -180,6 +180,32 @@ internal static class Pragmas
     };
 
     /// <summary>
+    /// Pragmas that describe the database file or the library, which are the same on all nodes under effects
+    /// replication.
+    /// </summary>
+    private static readonly HashSet<string> OfFile = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "collation_list",
+        "compile_options",
+        "database_list",
+        "freelist_count",
+        "function_list",
+        "module_list",
+        "page_count",
+        "schema_version",
+    };
+
+    /// <summary>Whether a write may read the pragma under effects replication, but not otherwise.</summary>
+    internal static bool NeedsEffects(ReadOnlySpan<byte> name, bool hasArgument)
+    {
+        // The executor and the fork of a transaction have different values for the two exceptions.
+        string text = Encoding.UTF8.GetString(name);
+        return !hasArgument
+            && (OfFile.Contains(text) || OtherSettings.Contains(text))
+            && NameText.Fold(text) is not ("journal_size_limit" or "locking_mode");
+    }
+
+    /// <summary>
     /// Whether the pragma describes an internal table or one of its indexes. These are treated like missing tables, for
     /// which the pragma returns no rows.
     /// </summary>

@@ -129,11 +129,6 @@ internal sealed class ReadAuthorizer
             case AuthorizerAction.Read
                 when ViewsOfOwn.Count > 0 && ViewsOfOwn.Contains(NameText.Fold(Encoding.UTF8.GetString(first))):
                 return Refuse(SqlErrors.Standard.ReservedName);
-            case AuthorizerAction.CreateTempIndex
-            or AuthorizerAction.CreateTempTable
-            or AuthorizerAction.CreateTempTrigger
-            or AuthorizerAction.CreateTempView:
-                return Refuse(SqlErrors.Standard.TemporaryObject);
             default:
                 return AuthorizerResult.Allow;
         }

@@ -18,11 +18,14 @@ internal sealed class SchemaNames
 
     /// <summary>Captures the current schema.</summary>
     /// <param name="connection">A connection on which no client statement is being prepared.</param>
-    /// <param name="objects">The schema's objects.</param>
+    /// <param name="objects">The objects of the main schema, followed by any temporary ones.</param>
     /// <param name="costs">The cost of compiling them.</param>
     internal SchemaNames(SqliteConnection? connection, IReadOnlyList<SchemaObject> objects, SchemaCosts costs)
     {
-        Objects = objects;
+        ObjectsWithTemporary = objects;
+        Objects = objects is [.., { IsTemporary: true }]
+            ? [.. objects.Where(static each => !each.IsTemporary)]
+            : objects;
         foreach (SchemaObject schemaObject in objects)
         {
             string name = NameOf(schemaObject);
@@ -48,14 +51,17 @@ internal sealed class SchemaNames
             && OwnNames.IsSchemaIn(schemaObject.Sql)
         );
         ViewsOfSchema = VisibleView.FindAll(objects);
-        ViewsOfOwn = MentionsInternalTables && connection is not null ? FindViewsOfOwn(connection, objects, costs) : [];
+        ViewsOfOwn = MentionsInternalTables && connection is not null ? FindViewsOfOwn(connection, Objects, costs) : [];
     }
 
     /// <summary>The names of a database without tables.</summary>
     internal static SchemaNames Empty { get; } = new(null, [], SchemaCosts.Empty);
 
-    /// <summary>The schema's objects.</summary>
+    /// <summary>The objects of the main schema.</summary>
     internal IReadOnlyList<SchemaObject> Objects { get; }
+
+    /// <summary>The objects of the main schema, followed by the connection's temporary ones.</summary>
+    internal IReadOnlyList<SchemaObject> ObjectsWithTemporary { get; }
 
     /// <summary>Whether the SQL of a user's schema object contains the name of an internal table.</summary>
     internal bool MentionsInternalTables { get; }

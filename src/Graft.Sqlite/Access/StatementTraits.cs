@@ -2,7 +2,7 @@ namespace Graft.Sqlite;
 
 /// <summary>Properties of a statement, as observed by the authorizer.</summary>
 [Flags]
-internal enum StatementTraits
+internal enum StatementTraits : long
 {
     None = 0,
 
@@ -100,6 +100,15 @@ internal enum StatementTraits
 
     /// <summary>Calls <c>fts5_locale</c>, whose result differs between nodes.</summary>
     MarksLocale = 268435456,
+
+    /// <summary>Writes to the main schema or one of its tables, directly or through a trigger.</summary>
+    WritesMain = 1L << 40,
+
+    /// <summary>Writes to the temporary schema or one of its tables, directly or through a trigger.</summary>
+    WritesTemporary = 1L << 41,
+
+    /// <summary>Creates a temporary object, or was rejected while trying to.</summary>
+    CreatesTemporary = 1L << 42,
 
     /// <summary>Any setting that applies to the rest of the request.</summary>
     Switch =

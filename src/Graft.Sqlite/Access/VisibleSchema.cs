@@ -164,8 +164,10 @@ internal static class VisibleSchema
             return 0;
         }
 
-        // CREATE TABLE name AS SELECT …
-        bool makesTable = tokens.Is(sql, 0, "CREATE"u8) && tokens.Is(sql, 1, "TABLE"u8);
+        // CREATE [TEMP] TABLE name AS SELECT …
+        bool makesTable =
+            tokens.Is(sql, 0, "CREATE"u8)
+            && (tokens.Is(sql, 1, "TABLE"u8) || (tokens.Is(sql, 2, "TABLE"u8) && !tokens.Is(sql, 1, "VIRTUAL"u8)));
         for (int i = 2; makesTable && i < tokens.Count && !tokens.Is(sql, i, "("u8); i++)
         {
             if (tokens.Is(sql, i, "AS"u8))

@@ -12,7 +12,8 @@ namespace Graft.Sqlite;
 /// virtual table, that happens while the client's statement runs.
 /// </remarks>
 /// <param name="rules">The active rule set.</param>
-internal sealed class WriteAuthorizer(SqlRules rules)
+/// <param name="temporary">The connection's temporary schema.</param>
+internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema temporary)
 {
     private readonly HashSet<string> _virtualTables = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _fullTextTables = new(StringComparer.OrdinalIgnoreCase);
@@ -21,9 +22,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     private readonly HashSet<string> _written = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<TableWrite> _writes = [];
     private SchemaCosts _costs = SchemaCosts.Empty;
-    private byte[] _altered = [];
+    private (byte[] Altered, bool HasOpenForeignKeys) _prepared = ([], false);
     private long _stepsLeft;
-    private bool _hasOpenForeignKeys;
     private bool _isRunning;
     private StatementTraits _runningTraits;
 
@@ -95,7 +95,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
     /// <param name="hasOpenForeignKeys">Whether there are outstanding deferred foreign key violations.</param>
     internal void BeginPrepare(SchemaCosts costs, long stepsLeft, byte[] altered, bool hasOpenForeignKeys)
     {
-        (_altered, _hasOpenForeignKeys) = (altered, hasOpenForeignKeys);
+        _prepared = (altered, hasOpenForeignKeys);
         (IsTrusted, _isRunning, Traits, Refusal) = (false, false, StatementTraits.None, null);
         (_costs, _stepsLeft, Triggers) = (costs, stepsLeft, default);
         _written.Clear();
@@ -204,9 +204,11 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             return verdict;
         }
 
-        if (Rights?.Authorize(action, first, second, within, _isRunning) is { } permissionError)
+        string? refusal = CheckSchemaOf(action, first, second, database)
+            ?? Rights?.Authorize(action, first, second, within, _isRunning);
+        if (refusal is not null)
         {
-            return Refuse(permissionError);
+            return Refuse(refusal);
         }
 
         switch (action)
@@ -217,7 +219,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 return AuthorizeChange(action, first, within);
             case AuthorizerAction.Function when OwnNames.Is(second, "sqlite_drop_column"u8):
                 // SQLite 3.35 does not call the authorizer for DROP COLUMN itself.
-                return AuthorizeSchemaChange(AuthorizerAction.AlterTable, "main"u8, _altered, default);
+                return AuthorizeSchemaChange(AuthorizerAction.AlterTable, "main"u8, _prepared.Altered, default);
             case AuthorizerAction.Function when OwnNames.Is(second, "graft_id"u8):
                 Traits |= StatementTraits.AsksForIds;
                 return IsInteractive ? AuthorizerResult.Allow : Refuse(Errors.ReservedFunction);
@@ -290,8 +292,8 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         RecordVirtual(table);
 
-        // A table's root page depends on how our internal rows are interleaved with the user's.
-        return OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming
+        // Under statement replication, a root page depends on how our internal rows are interleaved with the user's.
+        return OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming && !ReplicatesEffects
             ? AuthorizerResult.Ignore
             : AuthorizerResult.Allow;
     }
@@ -321,7 +323,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
             // SQLite counts violations before and after this pragma separately, and then cannot determine whether any
             // remain.
-            return _hasOpenForeignKeys ? Refuse(Errors.DeferPragmaTooLate) : AuthorizerResult.Allow;
+            return _prepared.HasOpenForeignKeys ? Refuse(Errors.DeferPragmaTooLate) : AuthorizerResult.Allow;
         }
 
         // Full-text indexes query data_version internally. A client's table-valued pragma names no database, and a
@@ -331,8 +333,10 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             return AuthorizerResult.Allow;
         }
 
-        return Pragmas.IsForWrites(name, !argument.IsEmpty)
-            ? AuthorizerResult.Allow
+        bool needsEffects = rules.AllowsEffects && Pragmas.NeedsEffects(name, !argument.IsEmpty);
+        return Pragmas.IsForWrites(name, !argument.IsEmpty) || (needsEffects && ReplicatesEffects)
+                ? AuthorizerResult.Allow
+            : needsEffects ? Refuse(SqlErrors.PragmaNeedsEffects(Encoding.UTF8.GetString(name)))
             : Refuse(Errors.PragmaNotAllowed(Encoding.UTF8.GetString(name)));
     }
 
@@ -370,7 +374,9 @@ internal sealed class WriteAuthorizer(SqlRules rules)
 
         // SQLite counts violations only while foreign keys are enforced, so after a switch the count no longer shows
         // whether any remain.
-        return _hasOpenForeignKeys && !IsInteractive ? Refuse(Errors.ForeignKeysPragmaTooLate) : AuthorizerResult.Allow;
+        return _prepared.HasOpenForeignKeys && !IsInteractive
+            ? Refuse(Errors.ForeignKeysPragmaTooLate)
+            : AuthorizerResult.Allow;
     }
 
     private AuthorizerResult AuthorizeSavepoint(ReadOnlySpan<byte> operation, ReadOnlySpan<byte> name)
@@ -503,12 +509,12 @@ internal sealed class WriteAuthorizer(SqlRules rules)
             or AuthorizerAction.DropTempIndex
             or AuthorizerAction.DropTempTable
             or AuthorizerAction.DropTempTrigger
-            or AuthorizerAction.DropTempView:
+            or AuthorizerAction.DropTempView when !ReplicatesEffects:
                 return Refuse(Errors.TemporaryObject);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
                 return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
-                    : OwnNames.Is(first, "temp"u8) ? Refuse(Errors.TemporaryObject)
+                    : OwnNames.Is(first, "temp"u8) && !ReplicatesEffects ? Refuse(Errors.TemporaryObject)
                     : OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
                     : AuthorizerResult.Allow;
             case AuthorizerAction.CreateTable when _isRunning && !_runningTraits.HasFlag(StatementTraits.ChangesSchema):
@@ -518,9 +524,9 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 return Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(first)));
             case AuthorizerAction.DropTable when OwnNames.IsStatistics(first) && !rules.DropsStatistics:
                 return Refuse(Errors.DropStatistics);
-            case AuthorizerAction.CreateVirtualTable when !Modules.IsAllowed(second):
+            case AuthorizerAction.CreateVirtualTable when !Modules.IsAllowed(second, rules):
                 return Refuse(Errors.ModuleNotAllowed(Encoding.UTF8.GetString(second)));
-            case AuthorizerAction.CreateIndex:
+            case AuthorizerAction.CreateIndex or AuthorizerAction.CreateTempIndex:
                 Traits |= StatementTraits.ReadsAllRows;
                 break;
             case AuthorizerAction.CreateVirtualTable or AuthorizerAction.DropVirtualTable:
@@ -528,7 +534,7 @@ internal sealed class WriteAuthorizer(SqlRules rules)
                 break;
         }
 
-        return OwnNames.Is(database, "temp"u8) ? Refuse(Errors.TemporaryObject)
+        return OwnNames.Is(database, "temp"u8) && !ReplicatesEffects ? Refuse(Errors.TemporaryObject)
             : OwnNames.IsOurs(first) || OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
             : AuthorizerResult.Allow;
     }

@@ -334,6 +334,10 @@ internal sealed partial class EntryExecutor
         {
             Fail(ResultCode.ConstraintForeignKey, broken);
         }
+        else if (session.Temporary.UnusedCopy is { } table)
+        {
+            Fail(ResultCode.Error, SqlErrors.UnusedTemporaryCopy(table));
+        }
         else if (CanContinue())
         {
             WriteChange(0);

@@ -173,7 +173,7 @@ internal sealed partial class EntryExecutor
     private bool HasCostlyView()
     {
         RefreshSchema();
-        return Refusal is not null;
+        return Refusal is not null && session.Costs.Worst > SqlRequest.StepBudgetMax;
     }
 
     // A partial rollback of a transaction that changed the schema makes SQLite reload the schema. Another entry in the

@@ -46,7 +46,7 @@ internal sealed partial class EntryExecutor
     {
         bool mayFailAlone = MayFailAlone(statement, traits);
         (int code, string message) = session.Errors.Translate(failed.Code, failed.Message, _authorizer.Refusal);
-        message = ExplainTriggerDepth(WithoutCondition(code, message));
+        message = ExplainTemporarySpace(code, ExplainTriggerDepth(WithoutCondition(code, message)), traits);
         statement.Reset();
         (code, message) = ErrorClass.ResultOf(
             code,
@@ -193,6 +193,7 @@ internal sealed partial class EntryExecutor
         {
             ValidateSchema();
             ValidateForeignKeys(start);
+            ValidateTemporary();
         }
 
         if (Refusal is null && _answer.IsOverLimit)
@@ -258,6 +259,7 @@ internal sealed partial class EntryExecutor
     private void Fail(int code, string message)
     {
         _failed = true;
+        RecordFailure(code, message);
         _answer.WriteFailure(_item, code, Encoding.UTF8.GetBytes(message));
     }
 

@@ -152,7 +152,7 @@ internal sealed partial class EntryExecutor
 
         // SQLite reports "foreign key mismatch" when it prepares the pragma.
         using SqliteStatement? pragma = session.Connection.PrepareIfValid(
-            $"PRAGMA foreign_key_check({TableShape.Quoted(table)})"
+            $"PRAGMA {(session.Temporary.IsUsed ? "main." : "")}foreign_key_check({TableShape.Quoted(table)})"
         );
         string? checkError = pragma is null ? session.Connection.Message : ReadRows(pragma, check =>
             {

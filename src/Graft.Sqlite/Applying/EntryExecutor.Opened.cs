@@ -28,6 +28,11 @@ internal sealed partial class EntryExecutor
             return (ResultCode.Authorization, session.Errors.DecimalCollationInSchema);
         }
 
+        if (RenamesToReserved(sql, traits))
+        {
+            return (ResultCode.Authorization, SqlErrors.ReservedTemporaryName);
+        }
+
         // An INSERT has result columns only with RETURNING.
         if (
             traits.HasFlag(StatementTraits.MarksLocale)
@@ -74,7 +79,7 @@ internal sealed partial class EntryExecutor
             text,
             session.Names,
             (BytecodePermissionCheck?)_authorizer.Rights,
-            isWrite: true,
+            isWrite: !session.ReplicatesEffects,
             out statement,
             out used
         );

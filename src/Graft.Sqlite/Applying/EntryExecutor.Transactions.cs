@@ -131,6 +131,10 @@ internal sealed partial class EntryExecutor
             {
                 Refuse(ResultCode.Error, session.Errors.ViewTooExpensive);
             }
+            else if (session.Temporary.FindHiddenVirtualTable(session.Names.Objects) is { } name)
+            {
+                Refuse(ResultCode.Authorization, SqlErrors.TemporaryHidesVirtual(name));
+            }
         }
     }
 

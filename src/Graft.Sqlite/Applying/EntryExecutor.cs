@@ -156,6 +156,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         ForgetSwitches();
         _foreignKeys.Begin();
         session.DeferredKeys.Restart();
+        session.Temporary.Begin();
         session.Entry.Begin();
         session.ResetChanges();
         session.Hooks.BeginEntry(at.Seed);
@@ -278,6 +279,12 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
                 continue;
             }
 
+            if (session.Rules.AllowsEffects && CanContinue() && ColumnAlteration.Read(sql[at..]) is { } alteration)
+            {
+                at = AlterColumn(alteration) ? at + alteration.Length : sql.Length;
+                continue;
+            }
+
             SqlCost cost = session.Measure.First(sql[at..], session.Costs, out _);
             if (!CanContinue() || !PayFor(cost))
             {
@@ -320,6 +327,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
                     _authorizer.Refusal
                 );
                 FailOrThrow(code, message);
+                RefuseIfExpired(sql[at..], code, message);
                 return;
             }
 
@@ -432,12 +440,13 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             return;
         }
 
-        if (statement.IsExplain)
+        if (statement.IsExplain && !(statement.IsQueryPlan && session.ReplicatesEffects))
         {
             Fail(ResultCode.Authorization, session.Errors.ExplainInWrite);
             return;
         }
 
+        traits = statement.IsExplain ? StatementTraits.None : traits;
         if ((traits & StatementTraits.Transaction) != 0)
         {
             ChangeTransaction(traits);
@@ -456,7 +465,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             return;
         }
 
-        _calls.HaveWritten |= !statement.IsReadOnly;
+        _calls.HaveWritten |= !statement.IsReadOnly && !statement.IsExplain && !WritesOnlyTemporary(traits);
 
         _foreignKeys.BeginStatement();
 
@@ -505,6 +514,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         // Read the error message now: the full-text index checks after the statement make SQLite discard it.
         string message = code == ResultCode.Done ? "" : session.Connection.Message;
         mark = _calls.ChunkStart ?? mark;
+        RecordCopies(statement, traits, code);
         _changes = !isShown || session.Changes != 0 || Counts(statement, traits) ? session.Changes : _changes;
         if (code == ResultCode.Done && traits.HasFlag(StatementTraits.ChangesSchema))
         {

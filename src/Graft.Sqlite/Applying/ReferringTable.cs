@@ -29,7 +29,7 @@ internal sealed record ReferringTable(
 
         var references = new List<Reference>();
         using SqliteStatement list = connection.Prepare(
-            $"SELECT id, \"table\", \"from\", \"to\" FROM {schema}pragma_foreign_key_list({Literal(name)}) "
+            $"SELECT id, \"table\", \"from\", \"to\" FROM {schema}pragma_foreign_key_list({Literal(name)}, 'main') "
                 + "ORDER BY id, seq"
         );
         var parts = new List<(long Id, string Parent, string From, string? To)>();
@@ -69,7 +69,7 @@ internal sealed record ReferringTable(
         string[] own
     )
     {
-        if (connection.Scalar($"SELECT 1 FROM {schema}pragma_table_info({Literal(parent)})") is null)
+        if (connection.Scalar($"SELECT 1 FROM {schema}pragma_table_info({Literal(parent)}, 'main')") is null)
         {
             return "";
         }
@@ -85,7 +85,7 @@ internal sealed record ReferringTable(
     private static List<string> PrimaryKeyOf(SqliteConnection connection, string schema, string table) =>
         TableShape.Column(
             connection,
-            $"SELECT name FROM {schema}pragma_table_info({Literal(table)}) WHERE pk>0 ORDER BY pk"
+            $"SELECT name FROM {schema}pragma_table_info({Literal(table)}, 'main') WHERE pk>0 ORDER BY pk"
         );
 
     private static string Text(SqliteStatement row, int column) => NameText.Of(row.Bytes(column));

@@ -31,10 +31,13 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal bool IsOpen { get; private set; }
 
     /// <summary>
-    /// Whether the transaction may have written. If not, all reads came from the initial snapshot and there is nothing
-    /// to commit.
+    /// Whether the transaction may have written, other than to temporary tables. If not, all reads came from the
+    /// initial snapshot and there is nothing to commit.
     /// </summary>
     internal bool HasWritten => _executor.HasWritten;
+
+    /// <summary>Whether a commit has something to apply or to reject.</summary>
+    internal bool NeedsCommit => HasWritten || _executor.HasUnusedCopy;
 
     /// <summary>The total steps of all calls.</summary>
     internal long StepsTaken => _executor.StepsTaken;
@@ -180,6 +183,27 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         IsOpen = false;
     }
 
+    // The explanation depends on this node, so it is added after the digest has been computed.
+    private ReadOnlyMemory<byte> ExplainMissingTable(ReadOnlyMemory<byte> answer)
+    {
+        if (
+            !_executor.HasFailed
+            || !session.ReplicatesEffects
+            || session.Temporary.IsUsed
+            || session.Hooks.Authorizer.Rights is not null
+            || SqlAnswerCodec.Decode(answer) is not { Results: [SqlFailure failure] } decoded
+            || session.Temporary.Recent?.Explain(failure.Message) is not { } explained
+        )
+        {
+            return answer;
+        }
+
+        using var writer = new SqlAnswerWriter();
+        writer.Begin(SqlFormat.CommandAnswerBytesMax);
+        writer.WriteFailure(failure.Item, failure.Code, NameText.Bytes(explained));
+        return writer.End(decoded.Steps);
+    }
+
     private ReadOnlyMemory<byte> Run(TransactionCall call) => EndCall(BeginCall(call));
 
     private CallEnd BeginCall(TransactionCall call)
@@ -205,7 +229,12 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
             (call.Digest, call.RecordedResults) = (_executor.AnswerDigest, _executor.TakeRecorded());
             call.Body = session.Hooks.Ids?.Written(call.Body) ?? call.Body;
             CommandBytes += call.Body.Length + call.RecordedResults.Length;
-            return _executor.TakeAnswer();
+            if (session.Temporary.IsUsed)
+            {
+                session.Temporary.Recent?.Scan(call.Body.Span);
+            }
+
+            return ExplainMissingTable(_executor.TakeAnswer());
         }
 
         // On a retry, earlier calls must produce the results that the client already saw. Otherwise the transaction

@@ -47,6 +47,9 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// <summary>Records the duration of each statement; null if durations are not recorded.</summary>
     internal StatementTimes? Times { get; set; }
 
+    /// <summary>The node's recent temporary names; null if there is no node.</summary>
+    internal RecentTemporaryNames? TemporaryNames { get; set; }
+
     /// <summary>The VFS of the single writer connection.</summary>
     internal SqliteVfs Writer { get; }
 
@@ -84,7 +87,11 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// <param name="files">The files. They are disposed with the last connection.</param>
     internal ConnectionFactory Over(IVfs files)
     {
-        var factory = new ConnectionFactory(_engine, _directory, files) { Temporary = _readers.Temporary };
+        var factory = new ConnectionFactory(_engine, _directory, files)
+        {
+            Temporary = _readers.Temporary,
+            TemporaryNames = TemporaryNames,
+        };
         factory.Writer.Temporary = _readers.Temporary;
         return factory;
     }

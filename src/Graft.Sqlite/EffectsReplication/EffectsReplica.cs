@@ -135,6 +135,13 @@ internal sealed class EffectsReplica : IReplica
         _services.Queries.RecentResults.Record(applied.At.Index, applied.Result.ToArray());
         _services.Transactions.RecordClock();
         effects.ReportChanges(_stageChange);
+
+        // Creating a temporary object counts as a schema change, but effects without pages have no traits.
+        if (effects.Change == PageChange.None || effects.Traits.HasFlag(EffectsTraits.ChangesSchema))
+        {
+            _services.TemporaryNames.Scan(applied.Command.Span);
+        }
+
         if (_open is { } open)
         {
             effects.ReportRowIds(open.Ids);

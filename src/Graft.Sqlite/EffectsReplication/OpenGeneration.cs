@@ -56,6 +56,7 @@ internal sealed class OpenGeneration : ITransactionSource
             )
             {
                 Times = Factory.Times,
+                TemporaryNames = Factory.TemporaryNames,
                 Pin = pin,
             };
         }

@@ -172,9 +172,9 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             (ChangesSettings(kind) ? EffectsTraits.ChangesSettings : EffectsTraits.None)
             | (session.SchemaNumber != schemaNumber ? EffectsTraits.ChangesSchema : EffectsTraits.None)
             | (connection.EngineConfig.TakeRefusal() ? EffectsTraits.RejectsEngine : EffectsTraits.None);
-        if (kind == SqlCommandKind.ChangeRetention)
+        if (kind == SqlCommandKind.ChangeRetention || session.Temporary.IsUsed)
         {
-            // Hooks are installed when a connection opens.
+            // Hooks are installed when a connection opens, and temporary objects end when it closes.
             CloseConnection();
         }
 

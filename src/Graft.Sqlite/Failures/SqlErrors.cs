@@ -8,7 +8,7 @@ namespace Graft.Sqlite;
 /// entry, or runs a transaction that will be replayed, gets the catalog from <see cref="For"/>. All other code uses
 /// <see cref="Standard"/>. A virtual member has a frozen counterpart in <see cref="ReleasedSqlErrors"/>.
 /// </remarks>
-internal class SqlErrors
+internal partial class SqlErrors
 {
     internal const string ExpansionTooLarge =
         "the request is too expensive: its views and common table expressions expand to millions of tokens; "
@@ -81,7 +81,7 @@ internal class SqlErrors
         + "VACUUM INTO isn't allowed; take a backup instead";
 
     internal virtual string TemporaryObject =>
-        "temporary objects aren't allowed because they would exist only on one node; use a regular table";
+        $"a temporary table, view or trigger {NeedsEffects}, or use a regular one";
 
     internal virtual string ReservedName => "names that begin with _graft_ are reserved for Graft";
 
@@ -92,7 +92,8 @@ internal class SqlErrors
         + "delete its rows instead";
 
     internal virtual string ExplainInWrite =>
-        "EXPLAIN isn't allowed in a write because its output differs between nodes; send it as a query";
+        "EXPLAIN isn't allowed in a write because its output differs between connections; send it as a query. "
+        + $"EXPLAIN QUERY PLAN in a write {NeedsEffects}, if the cluster hasn't switched yet";
 
     internal virtual string RowValueUpdateFrom =>
         "UPDATE … SET (columns)=(SELECT …) isn't allowed with a FROM clause because it can crash SQLite; "
@@ -101,15 +102,14 @@ internal class SqlErrors
     internal virtual string ViewRowId => "RETURNING can't return a rowid from a view; return one of the view's columns";
 
     internal virtual string SchemaCopy =>
-        "sqlite_master can't be copied in full because rootpage differs between nodes; "
-        + "select the other columns by name";
+        $"copying rootpage from sqlite_master {NeedsEffects}, or select the other columns by name";
 
     internal virtual string MaximumRowId =>
         "the maximum rowid, 9223372036854775807, isn't allowed because SQLite would then choose rowids at random; "
         + "use a smaller rowid. Nothing was applied";
 
     internal virtual string Automerge =>
-        "the FTS4 option automerge isn't allowed because nodes would merge at different times; "
+        "the FTS4 option automerge isn't allowed because an index keeps it even after a rollback; "
         + "use 'merge=X,Y', 'optimize' or FTS5. Nothing was applied";
 
     internal virtual string DecimalCollationInSchema =>
@@ -125,13 +125,13 @@ internal class SqlErrors
         $"parameter {position} has no value: the SQL has more parameters than values";
 
     internal virtual string NodeLocalTable(string table) =>
-        $"{table} isn't allowed because its contents differ between nodes";
+        $"{table} isn't allowed in a write because it describes one node's file or connection; use it in a query";
 
     internal virtual string ShadowTable(string name) =>
         $"table {name} may not be modified: it is a shadow table of a virtual table";
 
     internal virtual string ModuleNotAllowed(string name) =>
-        $"the module {name} isn't allowed because its results can differ between nodes";
+        $"the module {name} isn't allowed because it reads one node's file or connection, or can't be interrupted";
 
     internal virtual string InvalidVirtualTableRow(string name) =>
         $"the sqlite_schema row for {name} must define a new virtual table";
@@ -149,8 +149,8 @@ internal class SqlErrors
         + "use an R-tree to find overlaps";
 
     internal virtual string InexactFunction(string function) =>
-        $"{function} isn't allowed in a write because its last digits can differ between machines; "
-        + "compute the value in a query and write the result";
+        $"{function} isn't allowed in a write because its last digits can differ between machines. Such a write "
+        + $"{NeedsEffects}, or compute the value in a query";
 
     internal virtual string LocaleNotAllowed =>
         "fts5_locale isn't allowed here because its result differs between nodes; "
@@ -161,7 +161,7 @@ internal class SqlErrors
         + "find the keys with a query and write by key";
 
     internal virtual string RegexpInWrite =>
-        "regexp isn't allowed in a write because its result can differ between .NET versions; "
+        "regexp isn't allowed in a write because the step budget can't limit its running time; "
         + "find the keys with a query and write by key";
 
     internal virtual string RegexpInputTooLarge(int inputMebibytes, int patternBytes) =>

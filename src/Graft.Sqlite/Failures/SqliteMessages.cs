@@ -8,6 +8,19 @@ internal static class SqliteMessages
     internal const string CommitWithoutTransaction = "cannot commit - no transaction is active";
     internal const string RollbackWithoutTransaction = "cannot rollback - no transaction is active";
 
+    private const string NoSuchTablePrefix = "no such table: ";
+
+    internal static string NoSuchTable(string? schema, string table) =>
+        NoSuchTablePrefix + (schema is null ? table : $"{schema}.{table}");
+
+    internal static string NoSuchColumn(string column) => $"no such column: \"{column}\"";
+
+    internal static string SyntaxError(string token) => $"near \"{token}\": syntax error";
+
+    /// <summary>Returns the table that an error reports as missing; null for any other error.</summary>
+    internal static string? MissingTable(string message) =>
+        message.StartsWith(NoSuchTablePrefix, StringComparison.Ordinal) ? message[NoSuchTablePrefix.Length..] : null;
+
     /// <summary>Returns the name in an error about an unknown function or table; null for any other error.</summary>
     internal static string? UnknownName(string message) =>
         message.Split(": ", 2) is ["no such function" or "no such table", var name] ? name.Split('.')[^1] : null;

@@ -142,6 +142,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     /// <summary>The connection's vector search, which is disposed with this object; null if there is none.</summary>
     internal VectorSearch? Vectors { get; set; }
 
+    /// <summary>Whether a write may call the system's math library, because only the leader executes it.</summary>
+    internal bool AllowsMathInWrites { get; init; }
+
     /// <summary>Whether a call has exceeded the budget since <see cref="Begin"/>.</summary>
     internal bool IsOverBudget { get; private set; }
 
@@ -331,6 +334,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
         if (
             kind == FunctionCost.Forbidden
+            && (Recorded.IsOn || !AllowsMathInWrites)
             && !MayCompute(context, function, count, values, Errors.InexactFunction(name))
         )
         {
@@ -405,7 +409,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         }
 
         int code = statement.Step();
-        if (code == ResultCode.Row && kind == FunctionCost.Forbidden)
+        if (code == ResultCode.Row && kind == FunctionCost.Forbidden && Recorded.IsOn)
         {
             Recorded.Record(context, statement.Value(0));
         }

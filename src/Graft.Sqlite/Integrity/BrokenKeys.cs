@@ -7,7 +7,7 @@ internal static class BrokenKeys
     /// <param name="rules">The active rule set if the result affects a replicated decision; otherwise null.</param>
     internal static string Tables(SqlRules? rules) =>
         "SELECT DISTINCT m.name FROM sqlite_master AS m, "
-        + $"{PragmaFunctions.Qualifier(rules)}pragma_foreign_key_list(m.name)"
+        + $"{PragmaFunctions.Qualifier(rules)}pragma_foreign_key_list(m.name, 'main')"
         + " WHERE m.type='table' ORDER BY 1";
 
     /// <summary>Checks all tables.</summary>

@@ -216,7 +216,7 @@ internal static class LoadedDatabase
         while (tables.StepOrThrow())
         {
             string module = Modules.Of(Encoding.UTF8.GetString(tables.Bytes(0)), rules);
-            if (!Modules.IsAllowed(Encoding.UTF8.GetBytes(module)))
+            if (!Modules.IsAllowed(Encoding.UTF8.GetBytes(module), rules))
             {
                 return module;
             }

@@ -18,8 +18,8 @@ internal sealed class SchemaCosts
 
     /// <summary>Computes the costs for the current schema.</summary>
     /// <param name="objects">
-    /// The schema objects, in an order that is the same on every node. The order matters: if views reference each other
-    /// in a cycle, the first one costs less.
+    /// The schema objects, temporary ones last, in an order that is the same on every node. The order matters: if views
+    /// reference each other in a cycle, the first one costs less.
     /// </param>
     /// <param name="isExact">
     /// Whether to tokenize and resolve names exactly as SQLite does (<see cref="SqlMeasure"/>).
@@ -53,7 +53,10 @@ internal sealed class SchemaCosts
             }
             else if (schemaObject.Type[0] != (byte)'i')
             {
-                _names[schemaObject.Name] = new Named(schemaObject.Sql, schemaObject.Type[0] == (byte)'v');
+                _names[schemaObject.Name] = new Named(schemaObject.Sql, schemaObject.Type[0] == (byte)'v')
+                {
+                    Hidden = schemaObject.IsTemporary ? _names.GetValueOrDefault(schemaObject.Name) : null,
+                };
             }
         }
 
@@ -66,7 +69,7 @@ internal sealed class SchemaCosts
             }
         }
 
-        foreach (Named named in _names.Values)
+        foreach (Named named in _names.Values.Concat(_names.Values.Select(static each => each.Hidden).OfType<Named>()))
         {
             SqlCost cost = Of(named, outerNesting: 0).Cost;
             if (named.IsView || isExact)
@@ -119,14 +122,31 @@ internal sealed class SchemaCosts
     /// <summary>Returns the cost of referencing a table or view, along with the sizes of its columns.</summary>
     /// <param name="name">The table or view.</param>
     /// <param name="outerNesting">The subquery nesting depth at the reference.</param>
-    internal Relation Find(ReadOnlySpan<byte> name, int outerNesting = 0) =>
-        _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found)
-            ? Of(found, outerNesting)
-            : Relation.Table;
+    internal Relation Find(ReadOnlySpan<byte> name, int outerNesting = 0)
+    {
+        if (!_names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found))
+        {
+            return Relation.Table;
+        }
+
+        Relation relation = Of(found, outerNesting);
+        if (found.Hidden is null)
+        {
+            return relation;
+        }
+
+        // The estimates ignore schema names, so the reference may be to either object.
+        Relation hidden = Of(found.Hidden, outerNesting);
+        return (hidden.Cost.Work > relation.Cost.Work ? hidden : relation) with
+        {
+            Cost = relation.Cost.With(hidden.Cost),
+        };
+    }
 
     /// <summary>Whether the name refers to a view.</summary>
     internal bool IsView(ReadOnlySpan<byte> name) =>
-        _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found) && found.IsView;
+        _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Named? found)
+        && (found.IsView || found.Hidden is { IsView: true });
 
     /// <summary>Whether the name refers to a view or a trigger.</summary>
     internal bool IsViewOrTrigger(ReadOnlySpan<byte> name) =>
@@ -198,6 +218,9 @@ internal sealed class SchemaCosts
         internal byte[] Sql { get; } = sql;
 
         internal bool IsView { get; } = isView;
+
+        /// <summary>The object of the main schema that this temporary one hides.</summary>
+        internal Named? Hidden { get; init; }
 
         internal int Columns { get; set; }
 

@@ -23,6 +23,9 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
 
     internal bool IsExplain => _library.IsExplain(_handle) != 0;
 
+    /// <summary>Whether the statement begins with <c>EXPLAIN QUERY PLAN</c>.</summary>
+    internal bool IsQueryPlan => _library.IsExplain(_handle) == 2;
+
     /// <summary>
     /// Whether this is a <c>PRAGMA journal_mode</c> that the VFS answers. SQLite names the column of such a pragma
     /// after its value (<c>sqlite3Pragma</c> in pragma.c), so <see cref="Name"/> restores the usual name.

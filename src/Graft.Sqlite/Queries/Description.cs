@@ -25,6 +25,12 @@ internal static class Description
                 return Refused(ResultCode.Error, SqlErrors.Standard.NulCharacter);
             }
 
+            // SQLite can't compile this statement, which has neither parameters nor columns.
+            if (ColumnAlteration.Read(sql) is not null)
+            {
+                return new SqlDescription([], []);
+            }
+
             // Describing compiles the statement, so the same compile limits apply.
             SqlCost cost = reader.Measure.First(sql, reader.Costs, out _);
             if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)

@@ -163,7 +163,8 @@ internal static class QueryRun
             reader.Hooks.Authorizer.IsTrusted = true;
             if (code != ResultCode.Ok)
             {
-                Fail(state, code);
+                // SQLite reports libSQL's ALTER COLUMN as a syntax error.
+                Fail(state, ColumnAlteration.Read(sql[at..]) is null ? code : ResultCode.ReadOnly);
                 return;
             }
 
@@ -375,7 +376,8 @@ internal static class QueryRun
                 state.Fail(code, QueryErrors.ReadOnly);
                 break;
             default:
-                FailOrThrow(state, code, message);
+                bool isRestricted = reader.Hooks.Authorizer.Rights is not null;
+                FailOrThrow(state, code, (isRestricted ? null : reader.TemporaryNames?.Explain(message)) ?? message);
                 break;
         }
     }

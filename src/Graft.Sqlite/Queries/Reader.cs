@@ -92,6 +92,9 @@ internal sealed class Reader : IDisposable
     /// </summary>
     internal ReaderPin? Pin { get; init; }
 
+    /// <summary>The node's recent temporary names; null under statement replication.</summary>
+    internal RecentTemporaryNames? TemporaryNames { get; init; }
+
     internal StatementGate Gate { get; }
 
     internal SqliteWorker Worker { get; }

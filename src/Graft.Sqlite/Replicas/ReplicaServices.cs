@@ -114,6 +114,8 @@ internal sealed class ReplicaServices
         _files = files;
     }
 
+    internal RecentTemporaryNames TemporaryNames { get; } = new();
+
     /// <summary>Creates a connection factory for real files in the database's directory.</summary>
     internal ConnectionFactory OpenFiles(Engine engine)
     {
@@ -126,6 +128,7 @@ internal sealed class ReplicaServices
         factory.Writer.OnDiskFull = OnDiskFull;
         factory.Writer.IsDiskFull = _space is { } space ? () => space.IsUsedUp : null;
         factory.Temporary = _temporary;
+        factory.TemporaryNames = TemporaryNames;
         factory.Times = Options.Inline ? null : Queries.Times;
         return factory;
     }

@@ -98,5 +98,6 @@ internal static class Modules
         : OwnNames.BeginsWith(function, "geopoly_"u8) ? errors.Uninterruptible(Encoding.UTF8.GetString(function))
         : null;
 
-    internal static bool IsAllowed(ReadOnlySpan<byte> name) => Allowed.Contains(Encoding.UTF8.GetString(name));
+    internal static bool IsAllowed(ReadOnlySpan<byte> name, SqlRules rules) =>
+        Allowed.Contains(Encoding.UTF8.GetString(name)) || (rules.AllowsEffects && OwnNames.Is(name, "fts3tokenize"u8));
 }

@@ -3,8 +3,8 @@ namespace Graft.Sqlite;
 /// <summary>Names the table-valued pragmas in Graft's own SQL, so that a user's table can't hide them.</summary>
 /// <remarks>
 /// SQLite resolves <c>pragma_NAME</c> only if it finds no table or view of that name (sqlite3LocateTable in build.c).
-/// With the qualifier <c>temp.</c> SQLite searches only the temporary schema, in which clients can't create objects.
-/// The function still describes the main database.
+/// With the qualifier <c>temp.</c> SQLite searches only the temporary schema, where such names are reserved.
+/// The function still searches both schemas for its table, unless its second argument is <c>'main'</c>.
 /// </remarks>
 internal static class PragmaFunctions
 {

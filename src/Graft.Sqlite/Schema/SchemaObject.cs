@@ -14,12 +14,29 @@ internal readonly record struct SchemaObject(byte[] Type, byte[] Name, byte[] Ta
             "CREATE VIRTUAL"u8.ToArray()
         );
 
-    /// <summary>Reads all objects, in an order that is the same on every node.</summary>
-    internal static SchemaObject[] ReadAll(SqliteConnection connection)
+    /// <summary>Whether the object is in the temporary schema.</summary>
+    internal bool IsTemporary { get; private init; }
+
+    /// <summary>Whether the object is a table or a view.</summary>
+    internal bool IsRelation => Type.AsSpan().SequenceEqual("table"u8) || Type.AsSpan().SequenceEqual("view"u8);
+
+    internal string FoldedName => NameText.Fold(NameText.Of(Name));
+
+    /// <summary>Reads all objects of the main schema, in an order that is the same on every node.</summary>
+    internal static SchemaObject[] ReadAll(SqliteConnection connection) => Read(connection, "sqlite_master");
+
+    /// <summary>Reads the temporary objects. They have no root page, because they aren't in the file.</summary>
+    internal static SchemaObject[] ReadTemporary(SqliteConnection connection) =>
+        [
+            .. Read(connection, "sqlite_temp_master")
+                .Select(static each => each with { RootPage = 0, IsTemporary = true }),
+        ];
+
+    private static SchemaObject[] Read(SqliteConnection connection, string schema)
     {
         var objects = new List<SchemaObject>();
         using SqliteStatement read = connection.Prepare(
-            "SELECT type, name, tbl_name, sql, rootpage FROM sqlite_master ORDER BY type, name"
+            $"SELECT type, name, tbl_name, sql, rootpage FROM {schema} ORDER BY type, name"
         );
         while (read.StepOrThrow())
         {

@@ -19,11 +19,14 @@ internal static class TableShape
         // In a WITHOUT ROWID table, the primary key index is the table itself and has no row in the schema.
         bool hasRowId =
             connection.Scalar(
-                $"SELECT 1 FROM {schema}pragma_index_list({Literal(table)}) AS i WHERE i.origin='pk' AND NOT EXISTS "
-                    + "(SELECT 1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
+                $"SELECT 1 FROM {schema}pragma_index_list({Literal(table)}, 'main') AS i WHERE i.origin='pk' "
+                    + "AND NOT EXISTS (SELECT 1 FROM sqlite_master AS m WHERE m.type='index' AND m.name=i.name)"
             )
             is null;
-        List<string> names = Column(connection, $"SELECT name FROM {schema}pragma_table_xinfo({Literal(table)})");
+        List<string> names = Column(
+            connection,
+            $"SELECT name FROM {schema}pragma_table_xinfo({Literal(table)}, 'main')"
+        );
         return hasRowId
             ? RowIdNames.FirstOrDefault(name => !names.Contains(name, StringComparer.OrdinalIgnoreCase))
             : null;
@@ -65,5 +68,5 @@ internal static class TableShape
 
     internal static string Quoted(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
-    private static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
+    internal static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 }

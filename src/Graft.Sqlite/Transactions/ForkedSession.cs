@@ -24,8 +24,11 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     /// <inheritdoc cref="TransactionRun.HasWritten"/>
     internal bool HasWritten => IsActive && _run!.HasWritten;
 
+    /// <inheritdoc cref="TransactionRun.NeedsCommit"/>
+    internal bool NeedsCommit => IsActive && _run!.NeedsCommit;
+
     /// <summary>Whether another transaction can reuse the session.</summary>
-    internal bool CanRenew => _isReusable && fork.CanRenew && !IsActive;
+    internal bool CanRenew => _isReusable && fork.CanRenew && !IsActive && _session is not { Temporary.IsUsed: true };
 
     /// <summary>Stops the writer from retaining pages for the fork until <see cref="TryRenew"/>.</summary>
     internal void Suspend() => fork.Suspend();

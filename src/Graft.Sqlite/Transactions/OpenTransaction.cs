@@ -203,7 +203,7 @@ internal sealed class OpenTransaction(
                         : manager.ReserveCallMemory(forked.Run().CommandBytes, ref _bytes, Options.Asker);
                 if (reason is null)
                 {
-                    HasOnlyRead = !forked.HasWritten;
+                    HasOnlyRead = !forked.NeedsCommit;
                     return result;
                 }
 
@@ -225,7 +225,7 @@ internal sealed class OpenTransaction(
             {
                 byte[]? command = null;
                 SqlFailure? reason = null;
-                if (forked.HasWritten)
+                if (forked.NeedsCommit)
                 {
                     await manager.Workers.RunAsync(
                         () => Prepare(forked.Run()),

@@ -24,6 +24,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     internal const long JulianDayOfUnixEpoch = 210_866_760_000_000;
 
     private const int KindMask = 0xFFF00;
+    private const int TemporaryDatabaseOrJournal = 0x200 | 0x1000;
     private const int FlushNormal = 2;
 
     private static readonly FileMethods* Methods = MakeMethods();
@@ -121,6 +122,9 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
     /// <summary>The disk budget for temporary files; null if unlimited.</summary>
     internal TemporaryBudget? Temporary { get; set; }
+
+    /// <summary>Whether <see cref="Temporary"/> applies to the temporary schema's database and journal.</summary>
+    internal bool LimitsTemporaryDatabase { get; set; }
 
     /// <summary>
     /// The listener that is notified before the writer's files change; null while no fork needs their contents.
@@ -465,12 +469,15 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
                 return ResultCode.InputOutput;
             }
 
-            // Only queries and open interactive transactions are limited. Loading a database through the log may need a
+            // Only queries and temporary tables are limited. Loading a database through the log may need a
             // temporary file too, and that must succeed on all nodes.
             if (
                 file->OwnName != null
                 && offset + count > file->Taken
-                && TemporaryBudget.Current is not null
+                && (
+                    TemporaryBudget.Current is not null
+                    || (vfs.LimitsTemporaryDatabase && (file->Kind & TemporaryDatabaseOrJournal) != 0)
+                )
                 && vfs.Temporary is { } budget
             )
             {

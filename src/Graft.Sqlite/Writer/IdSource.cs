@@ -94,7 +94,10 @@ internal sealed unsafe class IdSource : IDisposable
     {
         if (!_targets.TryGetValue(name, out InsertTarget? target))
         {
-            target = InsertTarget.Find(_session.Connection, _session.Names.Objects, name, _session.Rules);
+            // No other transaction can take a rowid of a temporary table.
+            target = _session.Temporary.Has(name)
+                ? null
+                : InsertTarget.Find(_session.Connection, _session.Names.ObjectsWithTemporary, name, _session.Rules);
             _targets.Add(name, target);
         }
 

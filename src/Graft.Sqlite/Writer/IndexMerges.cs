@@ -109,7 +109,7 @@ internal sealed class IndexMerges
     private static string Command(string index, string command)
     {
         string name = TableShape.Quoted(index);
-        return $"INSERT INTO {name}({name}) VALUES ('{command}')";
+        return $"INSERT INTO main.{name}({name}) VALUES ('{command}')";
     }
 
     private static int Run(SqliteConnection connection, string sql)

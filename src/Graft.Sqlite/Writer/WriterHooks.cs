@@ -33,9 +33,9 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     private (long Allowed, long Left) _calls;
     private int? _shownChanges;
 
-    internal WriterHooks(SqliteConnection connection, SqlRules rules)
+    internal WriterHooks(SqliteConnection connection, SqlRules rules, TemporarySchema temporary)
     {
-        (_connection, Authorizer) = (connection, new WriteAuthorizer(rules));
+        (_connection, Authorizer) = (connection, new WriteAuthorizer(rules, temporary));
         _self = GCHandle.Alloc(this);
         nint argument = GCHandle.ToIntPtr(_self);
         SqliteLibrary library = connection.Library;
@@ -70,6 +70,12 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     /// <summary>The observer of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; set; }
+
+    /// <inheritdoc cref="TemporarySchema.RebuiltTable"/>
+    internal string? RebuiltTable => Authorizer.Temporary.RebuiltTable;
+
+    // A rebuild that keeps all rowids doesn't affect the identity of any row.
+    private IWriterObserver? RowObserver => Authorizer.Temporary.RebuildKeepsRowIds ? null : Observer;
 
     /// <summary>Whether one of our functions is running a nested statement, whose steps are not counted.</summary>
     internal bool IsNested { get; set; }
@@ -319,7 +325,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         try
         {
             WriterHooks hooks = Of(argument);
-            if (hooks.Observer is { } observer && SqliteLibrary.Span(database).SequenceEqual("main"u8))
+            if (hooks.RowObserver is { } observer && SqliteLibrary.Span(database).SequenceEqual("main"u8))
             {
                 observer.Compiled((AuthorizerAction)action, SqliteLibrary.Span(first), SqliteLibrary.Span(second));
             }
@@ -345,7 +351,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         try
         {
             WriterHooks hooks = Of(argument);
-            if (hooks.Observer is { } observer && SqliteLibrary.Span(database).SequenceEqual("main"u8))
+            if (hooks.RowObserver is { } observer && SqliteLibrary.Span(database).SequenceEqual("main"u8))
             {
                 observer.RowChanged((AuthorizerAction)operation, SqliteLibrary.Span(table), rowId);
             }
@@ -355,6 +361,11 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             if (rowId == long.MaxValue && operation != (int)AuthorizerAction.Delete)
             {
                 hooks.SawLastRowId = true;
+            }
+
+            if (hooks.Authorizer.Temporary.IsUsed && SqliteLibrary.Span(database).SequenceEqual("temp"u8))
+            {
+                return;
             }
 
             const long AutomergeRow = 2;

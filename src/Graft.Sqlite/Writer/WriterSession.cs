@@ -51,12 +51,16 @@ internal sealed class WriterSession : IDisposable
 #pragma warning restore CA2213
 
     /// <summary>Takes ownership of a connection, and creates the internal tables if they are missing.</summary>
+    /// <param name="connection">The connection.</param>
+    /// <param name="factory">The factory that opened the connection.</param>
+    /// <param name="replicatesEffects">See <see cref="ReplicatesEffects"/>.</param>
     /// <exception cref="SqliteException">A call to SQLite failed.</exception>
     internal WriterSession(SqliteConnection connection, ConnectionFactory factory, bool replicatesEffects = false)
     {
         (Connection, Vfs, Rules) = (connection, factory.Writer, factory.Rules);
         Measure = new SqlMeasure(Rules.ReadsAsSqlite);
-        Hooks = new WriterHooks(connection, Rules) { Times = factory.Times };
+        var temporary = new TemporarySchema(Vfs, replicatesEffects, factory.TemporaryNames);
+        Hooks = new WriterHooks(connection, Rules, temporary) { Times = factory.Times };
         Functions = new MeteredFunctions(
             connection,
             factory.OpenFunctions(entryClock: true),
@@ -65,7 +69,10 @@ internal sealed class WriterSession : IDisposable
             Rules.MarksSubtypes,
             Rules.HasDecimals,
             Rules.BoundsCollectedTexts
-        );
+        )
+        {
+            AllowsMathInWrites = replicatesEffects,
+        };
         Functions.Recorded.AreSupported = Rules.TellsResults;
         try
         {
@@ -74,6 +81,11 @@ internal sealed class WriterSession : IDisposable
             // SQLite opens the temp database when a statement first refers to it, even unsuccessfully, and from then on
             // some statements take one more step. Open the temp database now so that all nodes count the same steps.
             connection.Execute("CREATE TEMP TABLE opened(x); DROP TABLE temp.opened;");
+            if (replicatesEffects)
+            {
+                connection.Execute($"PRAGMA temp.max_page_count={TemporarySchema.BytesMax / FixedSettings.PageSize}");
+            }
+
             if (Rules.HidesOwnTables)
             {
                 SchemaTable.Register(connection);
@@ -127,6 +139,11 @@ internal sealed class WriterSession : IDisposable
 
     internal SqlErrors Errors => SqlErrors.For(Rules);
 
+    /// <summary>Whether only the leader executes the session's writes, so that they needn't be deterministic.</summary>
+    internal bool ReplicatesEffects => Temporary.IsAllowed;
+
+    internal TemporarySchema Temporary => Hooks.Authorizer.Temporary;
+
     /// <inheritdoc cref="DeferredKeys.AreEnforced"/>
     internal bool EnforcesForeignKeys => DeferredKeys.AreEnforced;
 
@@ -156,7 +173,7 @@ internal sealed class WriterSession : IDisposable
     internal SchemaNames Names { get; private set; } = SchemaNames.Empty;
 
     /// <summary>The graph of which triggers fire which others, built on first use after each schema change.</summary>
-    internal TriggerGraph TriggerGraph => _triggers.Graph ??= new TriggerGraph(Names.Objects, Costs);
+    internal TriggerGraph TriggerGraph => _triggers.Graph ??= new TriggerGraph(Names.ObjectsWithTemporary, Costs);
 
     /// <summary>The savepoint around an entry.</summary>
     internal Savepoint Entry { get; }
@@ -366,6 +383,8 @@ internal sealed class WriterSession : IDisposable
         SchemaObject[] objects = SchemaObject.ReadAll(Connection);
         Hooks.Observer?.SchemaChanged(objects);
         Capture?.FollowSchema(objects);
+        Temporary.Reload(Connection);
+        objects = [.. objects, .. Temporary.Objects];
         DeferredKeys.ScanSchema(objects);
         Costs = new SchemaCosts(objects, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
         Names = new SchemaNames(Connection, objects, Costs);
@@ -433,13 +452,19 @@ internal sealed class WriterSession : IDisposable
     }
 
     /// <summary>Whether the schema has enough objects to risk a stack overflow in SQLite's compiler.</summary>
-    internal bool HasTooManyObjects() => HasTooManyObjects(Connection);
+    internal bool HasTooManyObjects() =>
+        Temporary.IsUsed
+            ? HasTooManyObjects(
+                Connection,
+                "(SELECT type FROM sqlite_master UNION ALL SELECT type FROM sqlite_temp_master)"
+            )
+            : HasTooManyObjects(Connection);
 
     /// <summary>Whether a database's schema has enough objects to risk a stack overflow in SQLite's compiler.</summary>
-    internal static bool HasTooManyObjects(SqliteConnection connection)
+    internal static bool HasTooManyObjects(SqliteConnection connection, string objects = "sqlite_master")
     {
         using SqliteStatement count = connection.Prepare(
-            "SELECT total(type='view'), total(type IN ('table', 'trigger')) FROM sqlite_master"
+            $"SELECT total(type='view'), total(type IN ('table', 'trigger')) FROM {objects}"
         );
         count.StepOrThrow();
         return count.Integer(0) > FixedSettings.ViewsMax || count.Integer(1) > FixedSettings.TablesAndTriggersMax;

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -285,6 +287,61 @@ public sealed class HranaHttpTests : IAsyncLifetime
             await Client.PostAsync("/v1/batch", Select),
             StringComparison.Ordinal
         );
+    }
+
+    [Theory]
+    [InlineData("sequence", "TEXT", "TEXT")]
+    [InlineData("sequence", "TEXT NOT NULL", "")]
+    [InlineData("batch", "TEXT", "TEXT")]
+    [InlineData("batch", "TEXT NOT NULL", "")]
+    [InlineData("transaction", "TEXT", "TEXT")]
+    [InlineData("pipeline", "TEXT", "")]
+    public async Task A_rebuild_through_a_temporary_table_never_loses_rows(string form, string column, string type)
+    {
+        Assert.SkipWhen(
+            form == "transaction" && ServerReplication.Mode != ReplicationMode.Effects,
+            "A transaction continues after its copy has failed."
+        );
+        await AskAsync("""{"type":"sequence","sql":"CREATE TABLE t(a); INSERT INTO t VALUES ('x'), (NULL)"}""");
+        string[] rebuild =
+        [
+            "CREATE TEMPORARY TABLE parked AS SELECT a FROM t",
+            "DROP TABLE t",
+            $"CREATE TABLE t(a {column})",
+            "INSERT INTO t SELECT a FROM parked",
+            "DROP TABLE parked",
+        ];
+        static string Each(IEnumerable<string> statements, string fields) =>
+            string.Join(',', statements.Select(sql => "{" + fields + "\"stmt\":{\"sql\":\"" + sql + "\"}}"));
+        string requests = form switch
+        {
+            "sequence" => $$"""{"type":"sequence","sql":"{{string.Join(';', rebuild)}}"}""",
+            "batch" => $$$"""{"type":"batch","batch":{"steps":[{{{Each(rebuild, "")}}}]}}""",
+            "transaction" => Each(["BEGIN", .. rebuild, "COMMIT"], "\"type\":\"execute\","),
+            _ => Each(rebuild, "\"type\":\"execute\","),
+        };
+
+        JsonNode response = await PostAsync($$"""{"requests":[{{requests}},{"type":"close"}]}""");
+
+        type = ServerReplication.Mode == ReplicationMode.Effects ? type : "";
+        JsonNode row = (await ExecuteAsync("SELECT count(*), (SELECT type FROM pragma_table_info('t')) FROM t"))[
+            "response"
+        ]!["result"]!["rows"]![0]!;
+        Assert.Equal(("2", type), ((string?)row[0]!["value"], (string?)row[1]!["value"]));
+        Assert.Equal(type.Length == 0, response.ToJsonString().Contains("\"message\"", StringComparison.Ordinal));
+    }
+
+    /// <summary>Clients describe a prepared statement, and run it only if that succeeds.</summary>
+    [Theory]
+    [InlineData("ALTER TABLE t ALTER COLUMN a TO a TEXT", 0)]
+    [InlineData("CREATE TEMP TABLE u AS SELECT ? FROM t", 1)]
+    public async Task A_statement_that_only_the_writer_can_run_is_described(string sql, int parameters)
+    {
+        await ExecuteAsync("CREATE TABLE t(a)");
+
+        JsonNode result = (await AskAsync($$"""{"type":"describe","sql":"{{sql}}"}"""))["response"]!["result"]!;
+
+        Assert.Equal((parameters, false), (result["params"]!.AsArray().Count, (bool)result["is_readonly"]!));
     }
 
     private async Task<JsonNode> PostAsync(string body)

@@ -505,6 +505,40 @@ public sealed class OpenTransactionTests
             }
         );
 
+    [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Effects)]
+    public void Temporary_objects_end_with_their_transaction_which_needs_no_log_entry() =>
+        Play(
+            static async (world, at) =>
+            {
+                await ExecuteAsync(at("a"), $"{Schema}; INSERT INTO parent VALUES (1, 10)");
+                foreach (bool commits in new[] { true, false })
+                {
+                    await using SqlTransaction first = await at("b").BeginAsync();
+                    await TextAsync(first, "CREATE TEMP TABLE mine(id INTEGER PRIMARY KEY AUTOINCREMENT, name)");
+                    await TextAsync(first, "INSERT INTO mine(name) SELECT name FROM parent");
+                    await ExecuteAsync(at("a"), "UPDATE parent SET name=name+1");
+                    Assert.Equal(commits ? "1|10" : "1|11", await TextAsync(first, "SELECT * FROM mine"));
+                    if (commits)
+                    {
+                        // A replay would read the changed row, and conflict.
+                        await first.CommitAsync();
+                    }
+
+                    await first.DisposeAsync();
+                    await using SqlTransaction next = await at("b").BeginAsync();
+                    Assert.Equal("0", await TextAsync(next, "SELECT count(*) FROM sqlite_temp_master"));
+                    Assert.Contains(
+                        "lasts only",
+                        await TextAsync(next, "SELECT * FROM mine"),
+                        StringComparison.Ordinal
+                    );
+                    await TextAsync(next, "INSERT INTO child VALUES (NULL, 1)");
+                    await next.CommitAsync();
+                }
+            }
+        );
+
     private static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story) =>
         ClusterTests.Play(
             async (world, at) =>

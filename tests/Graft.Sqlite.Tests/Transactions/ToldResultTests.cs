@@ -63,6 +63,7 @@ public sealed class ToldResultTests
     [InlineData("DELETE FROM item WHERE name REGEXP '^a'")]
     [InlineData("INSERT INTO item(x) SELECT sin(x) FROM item")]
     [InlineData("INSERT INTO item(x) VALUES (1) RETURNING pow(x, 2)")]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Writes_cannot_use_node_dependent_functions(string sql)
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

@@ -30,6 +30,21 @@ public sealed class TransactionAccessTests
         Assert.Equal("1|'mine'", await database.RowsAsync("SELECT * FROM t"));
     }
 
+    [Theory]
+    [Trait(TestReplication.Trait, TestReplication.Effects)]
+    [InlineData("CREATE TEMP VIEW v AS SELECT * FROM secret")]
+    [InlineData("CREATE TEMP TRIGGER r AFTER INSERT ON t BEGIN DELETE FROM secret; END")]
+    [InlineData("CREATE TRIGGER temp.r AFTER INSERT ON t BEGIN DELETE FROM secret; END")]
+    [InlineData("CREATE TEMP TABLE x AS SELECT * FROM secret")]
+    [InlineData("ALTER TABLE t ALTER COLUMN a TO a TEXT")]
+    public async Task Temporary_objects_and_ALTER_COLUMN_are_schema_changes(string sql)
+    {
+        await using TestDatabase database = await OpenAsync("read:t,write:t");
+        using TestTransaction transaction = await BeginAsync(database);
+
+        Assert.Contains("which schema changes require", transaction.Execute(sql), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ARightThatWasTakenAwayMeanwhileIsAConflictAsync()
     {

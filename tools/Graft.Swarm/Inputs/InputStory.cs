@@ -206,7 +206,7 @@ internal sealed partial class InputStory : IDisposable
         var answers = new List<SqlAnswer>();
         byte[]? command;
         bool hasRefused = false;
-        using (var open = new OpenInput(First.File(), _clock, seed))
+        using (var open = new OpenInput(First.File(), _clock, seed, _cluster is EffectsCluster))
         {
             for (int i = 0; i < step.Calls.Count && open.IsOpen; i++)
             {

@@ -12,7 +12,8 @@ internal static class KnownRefusals
     private static readonly string[] Others =
     [
         "isn't allowed here: it is a cluster-wide setting",
-        "isn't allowed because its contents differ between nodes",
+        "isn't allowed in a write because it describes one node's",
+        "requires effects replication",
         "isn't allowed because all nodes must run the same code",
         "isn't allowed because it can't be interrupted",
         "isn't allowed in a write because its last digits",

@@ -20,7 +20,8 @@ internal sealed class OpenInput : IDisposable
     /// <param name="image">The database.</param>
     /// <param name="clock">Provides the start time.</param>
     /// <param name="seed">The transaction's random seed.</param>
-    internal OpenInput(byte[] image, StoppedClock clock, ulong seed)
+    /// <param name="usesEffects">Whether the cluster uses effects replication.</param>
+    internal OpenInput(byte[] image, StoppedClock clock, ulong seed, bool usesEffects)
     {
         var disk = new MemoryDisk();
         using (IDiskFile file = disk.Open(File, DiskAccess.Create))
@@ -34,7 +35,7 @@ internal sealed class OpenInput : IDisposable
             "/",
             new DiskVfs(library, disk, clock)
         );
-        _session = new WriterSession(_factory.OpenWriter($"/{File}"), _factory);
+        _session = new WriterSession(_factory.OpenWriter($"/{File}"), _factory, usesEffects);
         _ids = new GeneratedIds().Open(seed);
         _run = new TransactionRun(_session);
         _run.Begin(

@@ -11,6 +11,10 @@ internal static class RebuildStatements
     internal static bool IsCreateTable(ReadOnlySpan<byte> sql) =>
         OwnNames.Is(TakeFirst(ref sql), "CREATE"u8) && OwnNames.Is(Take(ref sql), "TABLE"u8);
 
+    /// <summary>Whether the first statement of a text is <c>ALTER TABLE</c>.</summary>
+    internal static bool IsAlterTable(ReadOnlySpan<byte> sql) =>
+        OwnNames.Is(TakeFirst(ref sql), "ALTER"u8) && OwnNames.Is(Take(ref sql), "TABLE"u8);
+
     /// <summary>Whether the first statement of a text is <c>ALTER TABLE … RENAME TO</c>.</summary>
     internal static bool IsRenameTable(ReadOnlySpan<byte> sql)
     {

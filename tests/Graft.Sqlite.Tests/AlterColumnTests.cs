@@ -1,0 +1,186 @@
+namespace Graft.Sqlite.Tests;
+
+/// <summary>Tests libSQL's <c>ALTER TABLE … ALTER COLUMN … TO …</c>.</summary>
+[Trait(TestReplication.Trait, TestReplication.Effects)]
+public sealed class AlterColumnTests
+{
+    private const string Author =
+        "CREATE TABLE `author` ( -- people\n id INTEGER PRIMARY KEY AUTOINCREMENT, /* a, b */ \"name\" TEXT "
+        + "UNIQUE, -- c\n"
+        + " age DECIMAL(3, 0), twice AS (age * 2), CONSTRAINT adult CHECK (\"author\".age > 17))";
+
+    private const string Schema =
+        $"{Author}; CREATE INDEX by_age ON author(age); CREATE VIEW names AS SELECT name FROM author; "
+        + "CREATE TABLE book(title, author REFERENCES author(id) ON DELETE CASCADE, pen REFERENCES author(name)); "
+        + "CREATE TABLE log(what); CREATE VIRTUAL TABLE f USING fts5(x); "
+        + "INSERT INTO author VALUES (1, 'ann', 30), (5, NULL, 30), (9, 'gone', 40); DELETE FROM author WHERE id=9; "
+        + "INSERT INTO book VALUES ('one', 1, 'ann'); "
+        + "CREATE TRIGGER added AFTER INSERT ON author BEGIN INSERT INTO log VALUES ('added'); END; "
+        + "CREATE TRIGGER removed AFTER DELETE ON author BEGIN INSERT INTO log VALUES ('removed'); END; ANALYZE";
+
+    private const string Others =
+        "SELECT type, name, sql FROM sqlite_master WHERE name<>'author' ORDER BY name; SELECT * FROM book; "
+        + "SELECT * FROM log; SELECT * FROM names; SELECT * FROM sqlite_sequence; "
+        + "SELECT * FROM sqlite_stat1 ORDER BY 1, 2";
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_the_column_changes(bool dropsWithCascade)
+    {
+        await using TestDatabase database = await OpenAsync(Schema);
+        await database.ApplyCommandsAsync(SqlWire.EncodeDropTableCascade(dropsWithCascade));
+        await database.CommitAsync();
+        string others = await database.RowsAsync(Others);
+
+        SqlAnswer answer = await database.ExecuteAsync(
+            "UPDATE book SET title=title; ALTER TABLE main.`Author` ALTER COLUMN \"AGE\" TO age text NOT NULL "
+                + "DEFAULT ';' -- x\n;"
+                + "SELECT changes(), total_changes(), last_insert_rowid()"
+        );
+
+        Assert.Equal("changed 1 last 0\nchanged 0 last 0\n1|1|0", TestDatabase.Text(answer));
+        Assert.Equal(
+            Author.Replace("age DECIMAL(3, 0)", "age text NOT NULL DEFAULT ';'", StringComparison.Ordinal),
+            ((SqlRows)(await database.QueryAsync("SELECT sql FROM sqlite_master WHERE name='author'")).Results[0])[0][
+                0
+            ].Text
+        );
+        Assert.Equal(
+            "1|'ann'|'30'|60\n5|NULL|'30'|60\n'ok'",
+            await database.RowsAsync("SELECT * FROM author; PRAGMA integrity_check")
+        );
+        Assert.Equal(others, await database.RowsAsync(Others));
+        Assert.Equal(
+            "10\n'added'",
+            TestDatabase.Text(
+                await database.ExecuteAsync("INSERT INTO author(age) VALUES (20) RETURNING id; SELECT * FROM log")
+            )
+        );
+    }
+
+    [Theory]
+    [InlineData("CREATE TABLE t(k, v)", "rowid, k, v", "7|1|'2'")]
+    [InlineData("CREATE TABLE t(k INT PRIMARY KEY, v ANY) STRICT", "rowid, k, v", "7|1|'2'")]
+    [InlineData("CREATE TABLE t(k, v, \"rowid\")", "oid, k, v", "7|1|'2'")]
+    [InlineData("CREATE TABLE t(k, v, PRIMARY KEY(k, v)) WITHOUT ROWID", "k, v", "1|'2'")]
+    public async Task Rows_keep_their_rowids_and_get_the_new_affinity(string table, string columns, string row)
+    {
+        await using TestDatabase database = await OpenAsync(
+            $"{table}; INSERT INTO t({columns}) VALUES "
+                + $"({row.Replace("'", "", StringComparison.Ordinal).Replace('|', ',')})"
+        );
+
+        Assert.Null((await database.ExecuteAsync("ALTER TABLE t ALTER COLUMN v TO v TEXT")).FirstFailure);
+
+        Assert.Equal(row, await database.RowsAsync($"SELECT {columns} FROM t"));
+    }
+
+    [Theory]
+    [InlineData(
+        "author ALTER COLUMN name TO name TEXT UNIQUE NOT NULL",
+        "existing rows violate the new definition: NOT NULL constraint failed: author.name"
+    )]
+    [InlineData(
+        "author ALTER COLUMN name TO name UNIQUE NOT NULL ON CONFLICT REPLACE DEFAULT 'x'",
+        "NOT NULL constraint failed"
+    )]
+    [InlineData("author ALTER COLUMN age TO age UNIQUE ON CONFLICT IGNORE", "UNIQUE constraint failed: author.age")]
+    [InlineData("author ALTER COLUMN age TO age CHECK (age > 35)", "CHECK constraint failed")]
+    [InlineData("author ALTER COLUMN age TO age REFERENCES author(id)", "rows in author would reference missing rows")]
+    [InlineData("author ALTER COLUMN name TO name TEXT", "foreign key mismatch")]
+    [InlineData("author ALTER COLUMN id TO id INTEGER", "neither add nor remove PRIMARY KEY")]
+    [InlineData("author ALTER COLUMN age TO age AS (20)", "neither add nor remove PRIMARY KEY or GENERATED")]
+    [InlineData("author ALTER COLUMN age TO years INT", "can't rename")]
+    [InlineData("author ALTER COLUMN age TO age INT, extra TEXT", "near \",\": syntax error")]
+    [InlineData("author ALTER COLUMN age TO age INT) STRICT --", "near \")\": syntax error")]
+    [InlineData("author ALTER COLUMN age TO age CHECK (1", "syntax error")]
+    [InlineData("author ALTER COLUMN age TO age NOT", "syntax error")]
+    [InlineData("author ALTER COLUMN age TO age DEFAULT (?)", "not constant")]
+    [InlineData("author ALTER COLUMN age TO age COLLATE nosuch", "no such collation")]
+    [InlineData("author ALTER COLUMN age TO age COLLATE EF_DECIMAL", "EF_DECIMAL isn't allowed")]
+    [InlineData("author ALTER COLUMN age TO age CHECK (rtreecheck('f') = 1)", "rtreecheck")]
+    [InlineData("author ALTER COLUMN adult TO adult INT", "no such column: \"adult\"")]
+    [InlineData("nosuch ALTER COLUMN a TO a", "no such table: nosuch")]
+    [InlineData("other.author ALTER COLUMN age TO age", "no such table: other.author")]
+    [InlineData("names ALTER COLUMN name TO name", "requires an ordinary table")]
+    [InlineData("f ALTER COLUMN x TO x", "requires an ordinary table")]
+    [InlineData("sqlite_sequence ALTER COLUMN seq TO seq", "requires an ordinary table")]
+    [InlineData("f_content ALTER COLUMN c0 TO c0 TEXT", "may not be")]
+    [InlineData("_graft_setting ALTER COLUMN value TO value TEXT", "reserved")]
+    public async Task A_failure_changes_nothing_and_leaves_a_transaction_open(string alteration, string error)
+    {
+        await using TestDatabase database = await OpenAsync(Schema);
+        UInt128 before = await database.DigestAsync();
+
+        SqlAnswer answer = await database.ExecuteAsync($"ALTER TABLE {alteration}");
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database);
+        transaction.Execute("UPDATE book SET title=title");
+        Assert.Contains(error, transaction.Execute($"ALTER TABLE {alteration}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "FOREIGN KEY",
+            transaction.Execute("INSERT INTO book VALUES (1, 2, NULL)"),
+            StringComparison.Ordinal
+        );
+        Assert.Equal("", await transaction.CommitAsync());
+
+        Assert.Contains(error, answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Equal(before, await database.DigestAsync());
+    }
+
+    [Fact]
+    public async Task A_transaction_alters_a_table_with_long_values_and_a_temporary_trigger()
+    {
+        await using TestDatabase database = await OpenAsync($"{Schema}; INSERT INTO log VALUES (zeroblob(70000))");
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database);
+
+        transaction.Execute("CREATE TEMP TRIGGER r AFTER INSERT ON log BEGIN UPDATE book SET title=new.what; END");
+        Assert.StartsWith(
+            "changed 0",
+            transaction.Execute("ALTER TABLE log ALTER COLUMN what TO what DEFAULT 'two'"),
+            StringComparison.Ordinal
+        );
+        transaction.Execute("INSERT INTO log DEFAULT VALUES");
+        await database.ExecuteAsync("INSERT INTO book VALUES ('concurrent', 5, NULL)");
+
+        Assert.Equal("", await transaction.CommitAsync());
+        Assert.Equal(
+            "70000\n3\n'two'\n'two'",
+            await database.RowsAsync("SELECT length(what) FROM log; SELECT title FROM book")
+        );
+    }
+
+    /// <summary>drizzle-kit's migrations run with foreign keys off, and add references with this statement.</summary>
+    [Fact]
+    public async Task With_foreign_keys_off_the_keys_are_checked_at_the_end_of_the_request()
+    {
+        await using TestDatabase database = await OpenAsync($"{Schema}; INSERT INTO log VALUES (2)");
+        const string Alter = "PRAGMA foreign_keys=OFF; ALTER TABLE log ALTER COLUMN what TO what REFERENCES author(id)";
+
+        Assert.Equal(ResultCode.ConstraintForeignKey, (await database.ExecuteAsync(Alter)).FirstFailure?.Code);
+        Assert.Null((await database.ExecuteAsync($"{Alter}; UPDATE log SET what=1")).FirstFailure);
+    }
+
+    [Fact]
+    public async Task A_rebuild_is_charged_to_the_step_budget()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<20000) INSERT "
+                + "INTO t SELECT i FROM n"
+        );
+        SqlRequest request = TestDatabase.Request("ALTER TABLE t ALTER COLUMN a TO a TEXT");
+
+        SqlAnswer[] answers = await database.ExecuteAsync(request with { StepBudget = 6000 }, request);
+
+        Assert.Equal(ResultCode.Interrupt, answers[0].Refusal?.Code);
+        Assert.Null(answers[1].FirstFailure);
+        Assert.Equal("20000", await database.RowsAsync("SELECT count(*) FROM t WHERE typeof(a)='text'"));
+    }
+
+    private static async Task<TestDatabase> OpenAsync(string schema)
+    {
+        TestDatabase database = await TestDatabase.OpenAsync();
+        Assert.Null((await database.ExecuteAsync(schema)).FirstFailure);
+        return database;
+    }
+}
