@@ -1,5 +1,7 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Graft.Client;
+using Graft.Sqlite;
 
 namespace Graft.Data;
 
@@ -54,6 +56,45 @@ public sealed class GraftDataSource : DbDataSource
         return connection;
     }
 
+    /// <summary>
+    /// Streams row changes in commit order, each exactly once. Requires <c>graft configuration set changes=on</c>.
+    /// </summary>
+    /// <remarks>
+    /// If a node fails, the stream continues on another node. Once started, the stream also waits out an outage of the
+    /// whole cluster. An interrupted copy of the rows starts again with a <see cref="RowChangeKind.Reset"/>.
+    /// </remarks>
+    /// <param name="options">The tables and the start position. By default, all changes from now on.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
+    /// <exception cref="ChangeStreamException">
+    /// Row changes are off, the position is no longer retained, or a table is missing or not readable.
+    /// </exception>
+    /// <exception cref="GraftSqlException">No node responded at the start, or authentication failed.</exception>
+    public async IAsyncEnumerable<RowChange> ReadChangesAsync(
+        ChangeStreamOptions? options = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        Cluster cluster = await MapFailureAsync(new ValueTask<Cluster>(Clusters.ConnectAsync(cancellationToken)));
+        try
+        {
+            await using IAsyncEnumerator<(IReadOnlyList<RowChange> Changes, long? Position)> pages = cluster
+                .NewChangeReader()
+                .ReadAsync(options ?? new ChangeStreamOptions(), cancellationToken)
+                .GetAsyncEnumerator(cancellationToken);
+            while (await MapFailureAsync(pages.MoveNextAsync()))
+            {
+                foreach (RowChange change in pages.Current.Changes)
+                {
+                    yield return change;
+                }
+            }
+        }
+        finally
+        {
+            await cluster.LeaveAsync();
+        }
+    }
+
     /// <inheritdoc/>
     protected override DbConnection CreateDbConnection() => CreateConnection();
 
@@ -73,5 +114,17 @@ public sealed class GraftDataSource : DbDataSource
     {
         await Clusters.DisposeAsync();
         await base.DisposeAsyncCore();
+    }
+
+    private static async ValueTask<T> MapFailureAsync<T>(ValueTask<T> call)
+    {
+        try
+        {
+            return await call;
+        }
+        catch (Exception thrown) when (thrown is not ChangeStreamException && FailureMap.CanMap(thrown))
+        {
+            throw FailureMap.Of(thrown);
+        }
     }
 }

@@ -117,6 +117,9 @@ public sealed partial class SqliteStateMachine
     internal bool? DropTableCascade =>
         EngineConfig.Current.Rules.DropsWithoutCascade ? _replica?.Settings?.DropTableCascade : null;
 
+    /// <summary>The webhooks, as of this node's applied log.</summary>
+    internal WebhookStore Webhooks => _services.Webhooks;
+
     /// <summary>Whether this node was started with a time zone.</summary>
     internal bool HasConfiguredTimeZone => _services.Options.TimeZone is not null;
 

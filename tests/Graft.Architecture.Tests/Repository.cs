@@ -252,6 +252,7 @@ internal static class Repository
             "Http",
             "Sessions",
             "Queue",
+            "Changes",
             "Cluster",
             "Health",
             "Api",

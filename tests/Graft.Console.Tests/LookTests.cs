@@ -19,6 +19,7 @@ public sealed class LookTests(Browser browser, Shop shop)
         ("#/schema", "Tables"),
         ("#/schema/customer", "customer"),
         ("#/schema/customer/structure", "customer"),
+        ("#/changes", "Row changes"),
         ("#/statements", "Slow statements"),
         ("#/backups", "Backups"),
         ("#/users", "Users"),

@@ -16,6 +16,7 @@ return args switch
     ["idle", ..] => await IdleCommand.RunAsync(args.AsMemory(1)),
     ["http", ..] => await HttpCommand.RunAsync(args.AsMemory(1)),
     ["replication", ..] => await ReplicationCommand.RunAsync(args.AsMemory(1)),
+    ["changes", ..] => await ChangesCommand.RunAsync(args.AsMemory(1)),
     ["transactions", ..] => await TransactionsCommand.RunAsync(args.AsMemory(1)),
     ["locks", ..] => await LocksCommand.RunAsync(args.AsMemory(1)),
     ["strangers", ..] => await StrangersCommand.RunAsync(args.AsMemory(1)),

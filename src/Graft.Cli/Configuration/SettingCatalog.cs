@@ -350,6 +350,16 @@ internal static class SettingCatalog
         Use = SettingUse.Nodes,
     };
 
+    internal static readonly Setting WebhookHost = new(
+        "webhook-host",
+        "GRAFT_WEBHOOK_HOST",
+        "--webhook-host",
+        "Comma-separated hosts that webhooks may call, each optionally with a port"
+    )
+    {
+        Use = SettingUse.Nodes,
+    };
+
     internal static readonly Setting TrustProxy = new(
         "trust-proxy",
         "GRAFT_TRUST_PROXY",
@@ -493,6 +503,7 @@ internal static class SettingCatalog
         AllowAnonymous,
         AllowHost,
         AllowOrigin,
+        WebhookHost,
         RequireCertificate,
         AllowPlain,
         Page,

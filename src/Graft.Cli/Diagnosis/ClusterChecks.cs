@@ -230,6 +230,7 @@ internal static class ClusterChecks
         }
 
         ReplicationChecks.Add(checks, reports, commandSuffix);
+        ChangeChecks.Add(checks, reports, commandSuffix);
         AddDisks(checks, reports);
         AddClocks(checks, reports);
         ArchiveChecks.Add(checks, reports);

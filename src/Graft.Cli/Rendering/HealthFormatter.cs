@@ -50,6 +50,7 @@ internal static class HealthFormatter
             + (OfProgram(view, vitals) is { Length: > 0 } program ? program : ArchiveText.Line(vitals.Archive))
             + OfProgramFiles(view, vitals)
             + OfTransactions(view, vitals)
+            + OfChanges(leader)
             + OfCopies(leader);
     }
 
@@ -99,6 +100,13 @@ internal static class HealthFormatter
         ];
         return $"{string.Join("   ", words)}\n";
     }
+
+    private static string OfChanges(NodeVitals leader) =>
+        ClusterChangeRetention.Of(leader) is { } retention
+            ? $"row changes {ClusterChangeRetention.Format(retention)}   "
+                + $"{Words.Bytes(leader.ChangesBytes ?? 0)} retained"
+                + (leader.Webhooks is > 0 and { } count ? $"   {Words.Count(count, "webhook")}\n" : "\n")
+            : "";
 
     // Reports where the application is running. graft run is started on every machine, but runs the application on only
     // one.
@@ -158,6 +166,11 @@ internal static class HealthFormatter
         if (vitals.Archive.State == ArchiveState.Failing)
         {
             return "next: the archive is failing; run graft doctor for details\n";
+        }
+
+        if (vitals.Find(view.Leader)?.WebhookTrouble.Length > 0)
+        {
+            return "next: a webhook is stuck; run graft webhook list for details\n";
         }
 
         if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Library.Length > 0) is { } waiting)
@@ -225,6 +238,18 @@ internal static class HealthFormatter
             if (leader.ReplicatesEffects is { } effects)
             {
                 json.WriteString("replication", ReplicationModeNames.Of(effects));
+            }
+
+            if (ClusterChangeRetention.Of(leader) is { } retention)
+            {
+                json.WriteString("changes", ClusterChangeRetention.Format(retention));
+                Write(json, "changesBytes", leader.ChangesBytes);
+                Write(json, "webhooks", leader.Webhooks);
+            }
+
+            if (leader.WebhookTrouble.Length > 0)
+            {
+                json.WriteString("webhookTrouble", leader.WebhookTrouble);
             }
 
             if (leader.IsSingleCopy is { } isSingle)

@@ -3,7 +3,10 @@ using Graft.Server;
 
 namespace Graft.Cli;
 
-/// <summary>The flags that list the host names and web origins from which a node accepts HTTP requests.</summary>
+/// <summary>
+/// The flags that list the host names and web origins from which a node accepts HTTP requests, and the hosts that it
+/// may call.
+/// </summary>
 internal static class AllowFlags
 {
     internal static readonly Option<string[]> Host = new("--allow-host")
@@ -18,12 +21,23 @@ internal static class AllowFlags
         HelpName = "url",
     };
 
+    internal static readonly Option<string[]> WebhookHost = new("--webhook-host")
+    {
+        Description = "Let webhooks call this host, on any port or on the given one; may be repeated",
+        HelpName = "host[:port]",
+    };
+
     /// <exception cref="FailureException">An origin is malformed, and so could never match a request.</exception>
     internal static void Apply(Invocation run, ServerOptions server)
     {
         foreach (string host in ReadList(run, Host, SettingCatalog.AllowHost))
         {
             server.AllowedHosts.Add(host);
+        }
+
+        foreach (string host in ReadList(run, WebhookHost, SettingCatalog.WebhookHost).SelectMany(Split))
+        {
+            server.WebhookHosts.Add(host);
         }
 
         foreach (string origin in ReadList(run, Origin, SettingCatalog.AllowOrigin).SelectMany(Split))

@@ -15,8 +15,8 @@ internal static class ConfigurationVerb
                 Examples = ["graft configuration -c 127.0.0.1:8080"],
                 Remarks =
                 [
-                    "Four settings are cluster-wide: the membership (see graft member), the time",
-                    "zone, drop-table-cascade and replication. All other settings are per node and",
+                    "Five settings are cluster-wide: the membership (see graft member), the time",
+                    "zone, drop-table-cascade, replication and changes. All others are per node and",
                     "are read at startup. To list them, run graft config explain --node.",
                 ],
             },
@@ -42,7 +42,7 @@ internal static class ConfigurationVerb
                 .All.Where(static each => each.Use.HasFlag(SettingUse.Nodes))
                 .Select(static each => $"{each.Key}="),
         ]);
-        setting.CompletionSources.Add($"{DropTableCascade.Key}=");
+        setting.CompletionSources.Add($"{DropTableCascade.Key}=", $"{ClusterChangeRetention.Key}=");
         var dryRun = new Option<bool>("--dry-run")
         {
             Description = "For replication: print the plan and change nothing",
@@ -57,6 +57,7 @@ internal static class ConfigurationVerb
                 "graft configuration set time-zone=Europe/Berlin",
                 "graft configuration set drop-table-cascade=on",
                 "graft configuration set replication=effects --dry-run",
+                "graft configuration set changes=24h,1GiB",
                 "graft configuration set election-timeout=1s",
             ],
             Remarks =
@@ -69,6 +70,8 @@ internal static class ConfigurationVerb
                 "without losing the rows that reference it.",
                 "With replication=effects, only the leader executes SQL. The switch pauses",
                 "writes and can't be undone. See graft help replication-modes.",
+                "With changes=on, the cluster retains row changes for 24 hours, up to 1 GiB.",
+                "changes=off discards them. See graft help row-changes.",
                 "Each node reads all other settings at startup, so you can correct them even if",
                 "the cluster has no quorum. Change and restart one node at a time.",
             ],
@@ -104,6 +107,11 @@ internal static class ConfigurationVerb
                 return DropTableCascade.SetAsync(run, connection, value, cancellation);
             }
 
+            if (parts is [ClusterChangeRetention.Key, var limits])
+            {
+                return ClusterChangeRetention.SetAsync(run, connection, limits, cancellation);
+            }
+
             Setting found =
                 (parts.Length == 2 ? SettingCatalog.Find(parts[0]) : null) is { } known
                 && known.Use.HasFlag(SettingUse.Nodes)
@@ -122,6 +130,7 @@ internal static class ConfigurationVerb
                                     .All.Where(static each => each.Use.HasFlag(SettingUse.Nodes))
                                     .Select(static each => each.Key)
                                     .Append(DropTableCascade.Key)
+                                    .Append(ClusterChangeRetention.Key)
                             )
                                 is { Length: > 0 } near
                                 ? [$"did you mean: {string.Join(", ", near)}"]
@@ -161,7 +170,8 @@ internal static class ConfigurationVerb
                 isIndented: !run.IsJson,
                 leader?.TimeZone ?? "",
                 leader?.DropTableCascade,
-                leader?.ReplicatesEffects
+                leader?.ReplicatesEffects,
+                ClusterChangeRetention.Of(leader)
             )
         );
         return 0;
@@ -172,7 +182,8 @@ internal static class ConfigurationVerb
         bool isIndented,
         string timeZone = "",
         bool? dropTableCascade = null,
-        bool? replicatesEffects = null
+        bool? replicatesEffects = null,
+        ChangeRetention? changes = null
     ) =>
         JsonText.Of(
             json =>
@@ -207,6 +218,11 @@ internal static class ConfigurationVerb
                 if (replicatesEffects is { } effects)
                 {
                     json.WriteString("Replication", ReplicationModeNames.Of(effects));
+                }
+
+                if (changes is not null)
+                {
+                    json.WriteString("Changes", ClusterChangeRetention.Format(changes));
                 }
 
                 json.WriteEndObject();

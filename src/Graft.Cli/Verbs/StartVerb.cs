@@ -198,6 +198,7 @@ internal static class StartVerb
                 AllowAnonymous,
                 AllowFlags.Host,
                 AllowFlags.Origin,
+                AllowFlags.WebhookHost,
                 RequireCert,
                 AllowPlain,
                 Bootstrap,

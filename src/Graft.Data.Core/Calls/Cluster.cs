@@ -192,6 +192,9 @@ internal sealed class Cluster : IAsyncDisposable
             cancellation
         );
 
+    /// <summary>Creates a reader of row changes.</summary>
+    internal RemoteChanges NewChangeReader() => new(_client.QueryAsync, _time);
+
     /// <summary>Resolves a write whose outcome was unknown.</summary>
     /// <exception cref="GraftException">The outcome is not known yet, or can no longer be determined.</exception>
     internal async Task<bool> HasTakenEffectAsync(WriteId write, CancellationToken cancellation)

@@ -116,6 +116,24 @@ public sealed record NodeVitals
     /// </summary>
     internal string ProgramDatabases { get; init; } = "";
 
+    /// <summary>The webhooks that need an operator's attention, with the reasons. Empty if there are none.</summary>
+    internal string WebhookTrouble { get; init; } = "";
+
+    /// <summary>How long row changes are retained. Null if row changes are off.</summary>
+    internal TimeSpan? ChangesAgeMax { get; init; }
+
+    /// <summary>The limit on the size of the retained row changes. Null if row changes are off.</summary>
+    internal long? ChangesBytesMax { get; init; }
+
+    /// <summary>The size of the retained row changes.</summary>
+    internal long? ChangesBytes { get; init; }
+
+    /// <summary>The number of webhooks.</summary>
+    internal long? Webhooks { get; init; }
+
+    /// <summary>The number of webhooks whose host this node may not call.</summary>
+    internal long? WebhooksNotAllowed { get; init; }
+
     /// <summary>The sequence number of the application's last run on this machine.</summary>
     internal long? ProgramLastRun { get; init; }
 
@@ -237,6 +255,7 @@ public sealed record NodeVitals
             Damage,
             ExecutorProblem,
             RefusedCommand,
+            WebhookTrouble,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
@@ -275,6 +294,11 @@ public sealed record NodeVitals
             ArchiveLag?.Ticks,
             IsWitness ? 1 : null,
             Number(ReplicatesEffects),
+            ChangesAgeMax?.Ticks,
+            ChangesBytesMax,
+            ChangesBytes,
+            Webhooks,
+            WebhooksNotAllowed,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -346,6 +370,7 @@ public sealed record NodeVitals
             FirstText + 13 => vitals with { Damage = text },
             FirstText + 14 => vitals with { ExecutorProblem = text },
             FirstText + 15 => vitals with { RefusedCommand = text },
+            FirstText + 16 => vitals with { WebhookTrouble = text },
             _ => vitals,
         };
 
@@ -389,6 +414,11 @@ public sealed record NodeVitals
             31 => vitals with { ArchiveLag = new TimeSpan(number) },
             32 => vitals with { IsWitness = number != 0 },
             33 => vitals with { ReplicatesEffects = number != 0 },
+            34 => vitals with { ChangesAgeMax = new TimeSpan(number) },
+            35 => vitals with { ChangesBytesMax = number },
+            36 => vitals with { ChangesBytes = number },
+            37 => vitals with { Webhooks = number },
+            38 => vitals with { WebhooksNotAllowed = number },
             _ => vitals,
         };
 

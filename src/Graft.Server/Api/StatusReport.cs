@@ -207,6 +207,19 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
         };
     }
 
+    private static JsonNode OfChanges(SqliteStateMachine machine)
+    {
+        JsonNode changes = ChangeRetentionJson.Of(machine.ChangeRetention);
+        if (changes is JsonObject && machine.ChangeStatistics is { } retained)
+        {
+            changes["bytes"] = retained.Bytes;
+            changes["oldest_position"] = retained.OldestPosition;
+            changes["newest_position"] = retained.NewestPosition;
+        }
+
+        return changes;
+    }
+
     private JsonObject OfStore(GroupStatus status, Caller caller)
     {
         var members = new JsonArray();
@@ -260,6 +273,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                     ["time_zone"] = machine.TimeZone?.Name,
                     ["drop_table_cascade"] = machine.DropTableCascade,
                     ["replication"] = ReplicationModeNames.Of(machine.Replication),
+                    ["changes"] = OfChanges(machine),
                 }
                 : null,
             ["transactions"] = vitals.Database.Machine?.OpenTransactions is { } transactions

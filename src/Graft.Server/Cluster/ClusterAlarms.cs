@@ -116,6 +116,17 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             );
         }
 
+        if (reports.FirstOrDefault(static report => report.Vitals?.WebhookTrouble.Length > 0)?.Vitals is { } stuck)
+        {
+            yield return new ClusterAlarm(
+                "webhook",
+                IsError: true,
+                "a webhook is stuck",
+                stuck.WebhookTrouble,
+                "graft webhook list"
+            );
+        }
+
         foreach (SeenMember node in members)
         {
             NodeVitals? vitals = reports.FirstOrDefault(report => report.Node == node.Member.Id)?.Vitals;

@@ -107,6 +107,10 @@ internal interface ISqlDatabase
     ValueTask<SwitchPlan> TrySwitchToEffectsAsync(CommandSender? sender, CancellationToken cancellation) =>
         throw NoReplicationMode;
 
+    /// <summary>Subscribes to row changes. See <see cref="SqliteDatabase.Subscribe"/>.</summary>
+    ChangeSubscription Subscribe(ChangeStreamOptions options) =>
+        throw new NotSupportedException("This database has no row changes.");
+
     /// <summary>Writes a copy of this node's database. See <see cref="SqliteStateMachine.BackupAsync"/>.</summary>
     ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation);
 

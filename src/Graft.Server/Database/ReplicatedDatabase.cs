@@ -114,6 +114,8 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
     public ValueTask<SwitchPlan> TrySwitchToEffectsAsync(CommandSender? sender, CancellationToken cancellation) =>
         database.TrySwitchToEffectsAsync(sender, cancellation);
 
+    public ChangeSubscription Subscribe(ChangeStreamOptions options) => database.Subscribe(options);
+
     public ValueTask BackupAsync(Stream target, bool vacuum, CancellationToken cancellation) =>
         database.Machine.BackupAsync(target, vacuum, cancellation);
 

@@ -98,7 +98,7 @@ internal sealed class NodeHealthCollector : IDisposable
                     .Select(static table => $"{table.Key} {table.Value}")
             ),
         };
-        vitals = _cluster.Archive?.AddTo(vitals, status) ?? vitals;
+        vitals = WithChanges(_cluster.Archive?.AddTo(vitals, status) ?? vitals);
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
     }
 
@@ -113,6 +113,25 @@ internal sealed class NodeHealthCollector : IDisposable
             CommitMedian = median,
             CommitSlow = slow,
             FlushSlow = _flushes.Sum().Slow,
+        };
+    }
+
+    private NodeVitals WithChanges(NodeVitals vitals)
+    {
+        SqliteStateMachine? machine = Database.Machine;
+        ChangeRetention? retention = machine?.ChangeRetention;
+        WebhookStatus[] webhooks = WebhookStatus.OfAll(machine, _cluster.Node.Cluster, TimeProvider.System.GetUtcNow());
+        return vitals with
+        {
+            ChangesAgeMax = retention?.Age,
+            ChangesBytesMax = retention?.Bytes,
+            ChangesBytes = machine?.ChangeStatistics?.Bytes,
+            Webhooks = webhooks.Length,
+            WebhookTrouble = WebhookStatus.DescribeStuck(webhooks),
+            WebhooksNotAllowed = webhooks.Count(each =>
+                !Uri.TryCreate(each.Webhook.Url, UriKind.Absolute, out Uri? url)
+                || !WebhookAllowList.Allows(_cluster.Options.WebhookHosts, url)
+            ),
         };
     }
 

@@ -17,6 +17,8 @@ internal sealed class ApiServices : IAsyncDisposable
     private readonly TransactionMeter _transactions;
     private readonly DatabaseMeter? _databaseMeter;
     private readonly ArchiveMeter? _archive;
+    private readonly WebhookDispatcher? _webhooks;
+    private readonly ChangeMeter? _changeMeter;
 
     internal ApiServices(
         ServerOptions options,
@@ -25,6 +27,7 @@ internal sealed class ApiServices : IAsyncDisposable
         Alarms alarms,
         HttpLogins logins,
         Timeline timeline,
+        ServerParts parts,
         CancellationToken closing
     )
     {
@@ -46,6 +49,13 @@ internal sealed class ApiServices : IAsyncDisposable
         Data = new DataApi(database, cluster, _queue);
         Administration = new AdministrationApi(cluster, _queue, Vitals, logins);
         Events = new EventStream(cluster, alarms, Vitals, History, logins, timeline, closing);
+        Changes = new ChangesApi(cluster, database, logins, hasApplication: parts.BackUp is not null, closing);
+        if (database.Machine is { } sqlite)
+        {
+            _webhooks = new WebhookDispatcher(cluster.Node, database, options, TimeProvider.System);
+            _changeMeter = new ChangeMeter(cluster.Node, sqlite, _webhooks.Client, () => Changes.Streams);
+        }
+
         Hrana = new HranaResources(
             (client, lease) => new SqlConnection(database, client.Caller, client.Asker) { Room = lease },
             database,
@@ -76,6 +86,8 @@ internal sealed class ApiServices : IAsyncDisposable
 
     internal EventStream Events { get; }
 
+    internal ChangesApi Changes { get; }
+
     internal HranaResources Hrana { get; }
 
     internal HranaStreamRegistry Streams { get; }
@@ -93,6 +105,8 @@ internal sealed class ApiServices : IAsyncDisposable
         await Streams.DisposeAsync();
         Relay.Dispose();
         await _queue.DisposeAsync();
+        await (_webhooks?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _changeMeter?.Dispose();
         History.Dispose();
         Vitals.Dispose();
         _transactions.Dispose();

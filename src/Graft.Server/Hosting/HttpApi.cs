@@ -31,7 +31,8 @@ internal sealed class HttpApi : IAsyncDisposable
     )
     {
         (_options, _gate, _logins, _console) = (options, gate, logins, console.Page);
-        _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, gate.Closing);
+        _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, parts, gate.Closing);
+        gate.CountStreams = () => _services.Changes.Streams;
         _routes = RouteTable.Create(_services, console, parts);
         _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(_services));
         _names = cluster.Names;

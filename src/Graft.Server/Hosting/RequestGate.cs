@@ -39,7 +39,10 @@ internal sealed class RequestGate : IDisposable
     internal bool IsDraining => _isDraining;
 
     /// <summary>Whether few enough requests are in progress that each can have a dedicated thread.</summary>
-    internal bool IsQuiet => Volatile.Read(ref _inside) <= FewRequests;
+    internal bool IsQuiet => Volatile.Read(ref _inside) - CountStreams() <= FewRequests;
+
+    /// <summary>Counts the requests in progress that are streams of row changes, which are mostly idle.</summary>
+    internal Func<int> CountStreams { get; set; } = static () => 0;
 
     /// <summary>
     /// Validates the Host and Origin headers. Returns the status and reason for a rejection, or null to accept.

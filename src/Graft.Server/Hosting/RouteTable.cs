@@ -15,6 +15,7 @@ internal static class RouteTable
         [
             .. RqliteRoutes(services, transactions, files),
             .. GraftRoutes(services, transactions, files),
+            .. new WebhooksApi(cluster, services.Database, services.Changes, TimeProvider.System).Routes,
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files).Routes,
@@ -108,6 +109,11 @@ internal static class RouteTable
                 Post = administration.TakeSnapshotAsync,
             },
             new Route("/api/v1/events", RequiredPermission.Login) { Get = events.ServeAsync, IsStream = true },
+            new Route(EventSourceRetry.ChangesPath, RequiredPermission.Reading)
+            {
+                Get = services.Changes.ServeAsync,
+                IsStream = true,
+            },
             new Route("/api/v1/sessions", RequiredPermission.Writing) { Post = administration.OpenSessionAsync },
             new Route("/api/v1/transactions", RequiredPermission.Login)
             {
@@ -146,7 +152,7 @@ internal static class RouteTable
             },
             new Route("/api/v1/settings", RequiredPermission.Administrator)
             {
-                Post = new SettingsApi(cluster, database).ChangeAsync,
+                Post = new SettingsApi(cluster, database, services.Changes).ChangeAsync,
             },
             new Route("/api/v1/replication", RequiredPermission.Administrator)
             {

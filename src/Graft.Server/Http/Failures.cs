@@ -67,6 +67,11 @@ internal static class Failures
     /// </summary>
     internal static Task RejectAsync(HttpContext context, string message)
     {
+        if (EventSourceRetry.AppliesTo(context.Request))
+        {
+            return EventSourceRetry.RespondAsync(context, message);
+        }
+
         EndConnection(context);
         context.Response.Headers[Outcome] = Rejected;
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
@@ -102,7 +107,12 @@ internal static class Failures
 
         // Replace node IDs with names only in a GraftException. Other errors may quote the request, or list IDs for the
         // client to choose from.
-        return HttpText.WriteAsync(context, failure is GraftException ? names.In(Text(failure)) : Text(failure));
+        string text = failure is GraftException ? names.In(Text(failure)) : Text(failure);
+        return
+            context.Response.StatusCode == StatusCodes.Status503ServiceUnavailable
+            && EventSourceRetry.AppliesTo(context.Request)
+            ? EventSourceRetry.RespondAsync(context, text)
+            : HttpText.WriteAsync(context, text);
     }
 
     /// <summary>Formats a write id as query parameters for <c>/api/v1/outcome</c>.</summary>

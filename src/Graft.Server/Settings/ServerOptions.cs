@@ -138,6 +138,12 @@ public sealed class ServerOptions
     /// </summary>
     public IList<string> AllowedOrigins { get; } = [];
 
+    /// <summary>
+    /// The hosts that webhooks may call, each as <c>HOST</c> for any port or as <c>HOST:PORT</c>. Without an entry, the
+    /// node sends no webhooks.
+    /// </summary>
+    public IList<string> WebhookHosts { get; } = [];
+
     /// <summary>The access mode of the web console, which the server hosts at <c>/ui/</c>.</summary>
     public ConsoleMode ConsoleMode { get; set; }
 
@@ -389,6 +395,14 @@ public sealed class ServerOptions
         );
         Require(Enum.IsDefined(Replication), $"Replication ({Replication}) must be Statements or Effects.");
         Require(HttpConnectionsMax > 0, $"HttpConnectionsMax ({HttpConnectionsMax}) must be positive.");
+        foreach (string host in WebhookHosts)
+        {
+            Require(
+                WebhookAllowList.IsValid(host),
+                $"WebhookHosts ({host}) must be a host name or an IP address, optionally with a port."
+            );
+        }
+
         Require(QueueRequestsMax > 0, $"QueueRequestsMax ({QueueRequestsMax}) must be positive.");
         Require(DrainTimeout >= TimeSpan.Zero, $"DrainTimeout ({DrainTimeout}) must not be negative.");
         Require(StopDelay >= TimeSpan.Zero, $"StopDelay ({StopDelay}) must not be negative.");

@@ -20,4 +20,9 @@ public sealed record ChangeStreamOptions
 
     /// <summary>Gets the account whose permissions apply; null to allow reading everything.</summary>
     public string? User { get; init; }
+
+    /// <summary>
+    /// Whether a table may have been dropped. Set for a subscriber whose tables were checked earlier.
+    /// </summary>
+    internal bool AllowsMissingTables { get; init; }
 }

@@ -38,6 +38,8 @@ internal sealed class ChangeSubscription : IAsyncDisposable
     /// <summary>Whether the last page ended with the node's newest change.</summary>
     internal bool IsCaughtUp { get; private set; }
 
+    private bool ChecksTables => !_hasStarted && !_options.AllowsMissingTables;
+
     /// <summary>Releases the version that an unfinished copy has pinned.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -102,7 +104,7 @@ internal sealed class ChangeSubscription : IAsyncDisposable
         {
             After = _next ?? 0,
             Wait = _hasStarted ? TimeSpan.FromTicks(Math.Clamp(wait.Ticks, 0, ChangeQuery.WaitMax.Ticks)) : default,
-            ChecksTables = !_hasStarted,
+            ChecksTables = ChecksTables,
         };
 
         // A node that is cut off looks idle. A linearizable read makes such a node fail, so that the subscriber moves.
@@ -132,7 +134,7 @@ internal sealed class ChangeSubscription : IAsyncDisposable
         }
 
         _decoder = new ChangeDecoder();
-        var begin = new ChangeQuery(ChangeQueryKind.BeginCopy, _options.Tables) { ChecksTables = !_hasStarted };
+        var begin = new ChangeQuery(ChangeQueryKind.BeginCopy, _options.Tables) { ChecksTables = ChecksTables };
         return SendAsync(begin, ReadConsistency.Linearizable, cancellation);
     }
 

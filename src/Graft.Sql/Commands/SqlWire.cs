@@ -117,6 +117,7 @@ public static class SqlWire
                     or SqlCommandKind.Switch
                     or SqlCommandKind.ChangeRetention
                     or SqlCommandKind.ExpireChanges
+                    or SqlCommandKind.Webhooks
         );
 
     /// <summary>Returns whether a command changes accounts.</summary>
@@ -303,6 +304,7 @@ public static class SqlWire
                     ? "turn row changes off"
                     : "set retention of row changes",
                 SqlCommandKind.ExpireChanges => "delete expired row changes",
+                SqlCommandKind.Webhooks => "change a webhook or record its progress",
                 SqlCommandKind.Renew => "switch SQLite version",
                 SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
                     + (isFirst ? " unless already set" : ""),

@@ -98,6 +98,7 @@ internal sealed partial class BatchTransaction(
                 : kind == SqlCommandKind.Switch ? Switch(body)
                 : kind == SqlCommandKind.ChangeRetention ? SetChangeRetention(body, at)
                 : kind == SqlCommandKind.ExpireChanges ? ExpireChanges(body, at)
+                : kind == SqlCommandKind.Webhooks ? ChangeWebhooks(body)
                 : kind == SqlCommandKind.Offer ? Offer(body)
                 : kind == SqlCommandKind.Renew ? Renew(body)
                 : kind == SqlCommandKind.LoadRun ? RunLoaded(body, at)

@@ -139,6 +139,7 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
             Setting(connection, WriterSession.DropTableCascadeSetting) == "1",
             ChangeTable.ReadRetention(connection)
         );
+        services.Webhooks.Read(connection);
         config.Read(connection);
         pin.ThrowIfFailed();
     }

@@ -507,7 +507,7 @@ internal sealed record SqlRules
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        AllowsEffects ? SqlCommandKind.ExpireChanges
+        AllowsEffects ? SqlCommandKind.Webhooks
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction
         : AgreesOnTimeZone ? SqlCommandKind.TimeZone

@@ -108,6 +108,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
                 or SqlCommandKind.TimeZone
                 or SqlCommandKind.DropTableCascade
                 or SqlCommandKind.ChangeRetention
+                or SqlCommandKind.Webhooks
                 or SqlCommandKind.Agree
                 or SqlCommandKind.Offer
                 or SqlCommandKind.Renew;

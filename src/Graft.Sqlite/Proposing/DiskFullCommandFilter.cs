@@ -28,6 +28,7 @@ internal static class DiskFullCommandFilter
                                 is SqlCommandKind.Accounts
                                     or SqlCommandKind.ChangeRetention
                                     or SqlCommandKind.ExpireChanges
+                                    or SqlCommandKind.Webhooks
                             || (kind == SqlCommandKind.Statements && FreesSpace(body))
                         )
                     );

@@ -64,6 +64,8 @@ internal sealed class ReplicaServices
 
     internal AccountStore Accounts { get; } = new();
 
+    internal WebhookStore Webhooks { get; } = new();
+
     internal ExpensiveStatementCache ExpensiveStatements { get; } = new();
 
     internal QueryService Queries { get; }

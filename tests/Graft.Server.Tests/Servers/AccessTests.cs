@@ -70,6 +70,13 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("GET", "/api/v1/tokens", null, "......a")]
     [InlineData("POST", "/api/v1/tokens", "{}", "......a")]
     [InlineData("DELETE", "/api/v1/tokens?id=0", null, "......a")]
+    [InlineData("GET", "/api/v1/changes", null, "..r.bta")]
+    [InlineData("GET", "/api/v1/webhooks", null, "......a")]
+    [InlineData("POST", "/api/v1/webhooks", "{}", "......a")]
+    [InlineData("DELETE", "/api/v1/webhooks?name=none", null, "......a")]
+    [InlineData("POST", "/api/v1/webhooks/pause?name=none", "", "......a")]
+    [InlineData("POST", "/api/v1/webhooks/resume?name=none", "", "......a")]
+    [InlineData("POST", "/api/v1/webhooks/rotate?name=none", "", "......a")]
     [InlineData("GET", "/there/is/nothing", null, ".nrwbta")]
     [InlineData("POST", "/db/sql", Statement, ".nrwbta")]
     [InlineData("GET", "/api/v1/events", null, ".nrwbta")]
@@ -230,6 +237,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("Renew")]
     [InlineData("TimeZone")]
     [InlineData("DropTableCascade")]
+    [InlineData("Webhooks")]
     public void Some_commands_are_for_administrators(string kind)
     {
         Type kinds = typeof(SqlWire).Assembly.GetType("Graft.Sqlite.SqlCommandKind")!;

@@ -11,6 +11,9 @@ internal sealed class OwnHttpCluster : IHttpCluster
 
     public Uri Leader { get; private set; } = new("http://127.0.0.1");
 
+    /// <summary>The URLs of all nodes, starting with the leader.</summary>
+    internal List<Uri> Urls { get; } = [];
+
     public TimeSpan ProcessorTime => new(_servers.Sum(static server => server.ProcessorTime.Ticks));
 
     /// <summary>
@@ -66,6 +69,7 @@ internal sealed class OwnHttpCluster : IHttpCluster
                 cluster._servers.Add(server);
                 using JsonDocument ready = JsonDocument.Parse(await server.ReadLineAsync(cancellation));
                 bootstrapNode ??= ready.RootElement.GetProperty("address").GetString();
+                cluster.Urls.Add(new Uri($"http://{ready.RootElement.GetProperty("address").GetString()}"));
             }
 
             // The bootstrap node is still the leader, because no other node has had a reason to campaign.

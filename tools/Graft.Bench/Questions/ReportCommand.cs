@@ -27,6 +27,7 @@ internal static class ReportCommand
 
               cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
               replication                                                  effects against statement replication
+              changes                                                      the delay and cost of row changes
               core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;
 

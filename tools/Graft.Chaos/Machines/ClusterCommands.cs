@@ -69,6 +69,18 @@ internal sealed class ClusterCommands(IReadOnlyList<Machine> machines, IReadOnly
             cancellation
         );
 
+    /// <summary>Turns row changes on.</summary>
+    /// <returns>An error message on timeout; otherwise null.</returns>
+    internal Task<string?> EnableChangesAsync(CancellationToken cancellation) =>
+        InsistAsync(
+            async () =>
+            {
+                (int code, string output) = await TypeAsync(cancellation, "configuration", "set", "changes=24h,32MiB");
+                return code == 0 ? null : output;
+            },
+            cancellation
+        );
+
     /// <summary>Waits until the cluster reports a replication mode.</summary>
     /// <returns>An error message on timeout; otherwise null.</returns>
     internal Task<string?> WaitForReplicationAsync(string mode, CancellationToken cancellation) =>

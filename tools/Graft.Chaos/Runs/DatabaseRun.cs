@@ -22,6 +22,7 @@ internal sealed class DatabaseRun : LayerRun
     private DatabaseFaults? _faults;
     private DatabaseClient[] _clients = [];
     private DatabaseClient? _judge;
+    private ChangeSubscribers? _subscribers;
 
     internal DatabaseRun(ChaosOptions options, MachineNetwork network, ReleasedSources? released)
         : base(options, network)
@@ -38,10 +39,13 @@ internal sealed class DatabaseRun : LayerRun
 
     private ClusterCommands Commands => new(Machines, Nodes);
 
+    private Uri[] Urls => [.. Nodes.Select(node => new Uri($"{(_login is null ? "http" : "https")}://{node}/"))];
+
     public override void Dispose()
     {
         Array.ForEach(_clients, static client => client.Dispose());
         _judge?.Dispose();
+        _subscribers?.Dispose();
         _history.Dispose();
         base.Dispose();
     }
@@ -103,6 +107,17 @@ internal sealed class DatabaseRun : LayerRun
         {
             Findings.Add($"failed to create a token {refused}");
             return;
+        }
+
+        if (_released is null && Options.Replication != "statements")
+        {
+            if (await commands.EnableChangesAsync(cancellation) is { } off)
+            {
+                Findings.Add($"failed to turn row changes on {off}");
+                return;
+            }
+
+            _subscribers = new ChangeSubscribers(Urls, NewClient(), NewSource(), Random.Fork(), Findings);
         }
 
         var counter = new ValueCounter();
@@ -210,6 +225,15 @@ internal sealed class DatabaseRun : LayerRun
         }
 
         await JudgeAsync("at the end", cancellation);
+        using HttpDatabase database = NewHttp();
+        if (
+            _subscribers is { } subscribers
+            && await ClusterCommands.InsistAsync(() => subscribers.CompareAsync(database), cancellation) is { } differs
+        )
+        {
+            Findings.Add($"the subscribers haven't caught up {differs}");
+        }
+
         if (Options.Replication is { } mode && await Commands.WaitForReplicationAsync(mode, cancellation) is { } wrong)
         {
             Findings.Add($"the cluster doesn't replicate {mode} {wrong}");
@@ -222,7 +246,8 @@ internal sealed class DatabaseRun : LayerRun
         int writes = all[Operation.Ok].Count(static each => each.Value is not null);
         return $"{writes} writes and {all[Operation.Ok].Count() - writes} reads succeeded, "
             + $"{all[Operation.Failed].Count()} "
-            + $"failed, {all[Operation.Unknown].Count()} unknown";
+            + $"failed, {all[Operation.Unknown].Count()} unknown"
+            + (_subscribers is null ? "" : $"; {_subscribers.Summary}");
     }
 
     private static CancellationTokenSource NewTimeout(CancellationToken cancellation)
@@ -262,18 +287,19 @@ internal sealed class DatabaseRun : LayerRun
             .. _hasLogins ? [] : (ReadOnlySpan<string>)["--allow-anonymous"],
         ];
 
-    private NodeChoice NewChoice() =>
-        new([.. Nodes.Select(node => new Uri($"{(_login is null ? "http" : "https")}://{node}/"))], Random.Fork());
+    private NodeChoice NewChoice() => new(Urls, Random.Fork());
 
     private HttpDatabase NewHttp(bool isQueued = false) => new(NewChoice(), NewClient(), isQueued);
 
     private HranaDatabase NewHrana() => new(NewChoice(), NewClient());
 
-    private DataDatabase NewData()
+    private DataDatabase NewData() => new(NewSource());
+
+    private GraftDataSource NewSource()
     {
         var settings = new GraftConnectionStringBuilder { Host = string.Join(',', Nodes) };
         _login?.Give(settings);
-        return new DataDatabase(new GraftDataSource(settings.ConnectionString));
+        return new GraftDataSource(settings.ConnectionString);
     }
 
     private NativeDatabase NewNative() => new(Nodes, _login);

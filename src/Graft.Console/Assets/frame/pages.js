@@ -80,6 +80,15 @@ export const pages = [
     load: () => import('../pages/schema.js'),
   },
   {
+    path: 'changes',
+    title: 'Row changes',
+    keys: 'g c',
+    needs: 'read',
+    group: 'Data',
+    icon: 'changes',
+    load: () => import('../pages/changes.js'),
+  },
+  {
     path: 'statements',
     title: 'Slow statements',
     keys: 'g w',

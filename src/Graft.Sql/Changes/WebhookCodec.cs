@@ -1,0 +1,156 @@
+namespace Graft.Sqlite;
+
+/// <summary>Encodes and decodes <see cref="SqlCommandKind.Webhooks"/> commands and stored webhooks.</summary>
+internal static class WebhookCodec
+{
+    private const byte PutOperation = 1;
+    private const byte RemoveOperation = 2;
+    private const byte ReportOperation = 3;
+
+    private const long UnixMillisecondsMax = 253_402_300_799_999;
+
+    internal static byte[] Encode(WebhookChange change)
+    {
+        using var writer = new SqlByteWriter();
+        writer.Write(SqlFormat.Version);
+        writer.Write((byte)SqlCommandKind.Webhooks);
+        switch (change)
+        {
+            case WebhookChange.Put put:
+                writer.Write(PutOperation);
+                Write(writer, put.Webhook);
+                break;
+            case WebhookChange.Remove remove:
+                writer.Write(RemoveOperation);
+                writer.WriteText(remove.Name);
+                break;
+            case WebhookChange.Report report:
+                writer.Write(ReportOperation);
+                writer.WriteNumber(report.Items.Count);
+                foreach ((string name, string id, long revision, WebhookProgress progress) in report.Items)
+                {
+                    writer.WriteText(name);
+                    writer.WriteText(id);
+                    writer.WriteNumber(revision);
+                    Write(writer, progress);
+                }
+
+                break;
+        }
+
+        return writer.Written.ToArray();
+    }
+
+    /// <summary>Decodes the body of a command.</summary>
+    /// <exception cref="SqlFormatException">The command is malformed.</exception>
+    internal static WebhookChange ReadChange(ReadOnlyMemory<byte> body)
+    {
+        var reader = new SqlByteReader(body);
+        WebhookChange change = reader.ReadNumber("a webhook operation", PutOperation, ReportOperation) switch
+        {
+            PutOperation => new WebhookChange.Put(ReadWebhook(ref reader)),
+            RemoveOperation => new WebhookChange.Remove(reader.ReadText("the length of a name")),
+            _ => ReadReport(ref reader),
+        };
+        reader.ExpectEnd();
+        return change;
+    }
+
+    internal static string ToText(Webhook webhook)
+    {
+        using var writer = new SqlByteWriter();
+        Write(writer, webhook);
+        return Convert.ToBase64String(writer.Written);
+    }
+
+    /// <summary>Parses the result of <see cref="ToText"/>.</summary>
+    internal static Webhook Parse(string text)
+    {
+        var reader = new SqlByteReader(Convert.FromBase64String(text));
+        return ReadWebhook(ref reader);
+    }
+
+    private static void Write(SqlByteWriter writer, Webhook webhook)
+    {
+        writer.WriteNumber(webhook.Tables.Count);
+        foreach (string table in webhook.Tables)
+        {
+            writer.WriteText(table);
+        }
+
+        writer.WriteText(webhook.Name);
+        writer.WriteText(webhook.Id);
+        writer.WriteText(webhook.Url);
+        writer.WriteText(webhook.Secret);
+        writer.WriteNumber(webhook.Revision);
+        writer.WriteInt64(unchecked((long)webhook.Cluster));
+        writer.WriteText(webhook.PreviousSecret);
+        writer.WriteNumber(webhook.PreviousSecretExpires?.ToUnixTimeMilliseconds() ?? 0);
+        Write(writer, webhook.Progress);
+    }
+
+    private static void Write(SqlByteWriter writer, WebhookProgress progress)
+    {
+        writer.WriteNumber(progress.Position);
+        writer.WriteNumber(progress.IsSuspended ? 1 : 0);
+        writer.WriteText(progress.Error);
+        writer.WriteNumber(progress.FailingSince?.ToUnixTimeMilliseconds() ?? 0);
+        writer.WriteNumber(progress.FailedPosition);
+    }
+
+    private static Webhook ReadWebhook(ref SqlByteReader reader)
+    {
+        string[] tables = new string[reader.ReadCount("the number of tables", 1)];
+        for (int i = 0; i < tables.Length; i++)
+        {
+            tables[i] = reader.ReadText("the length of a table name");
+        }
+
+        return new Webhook(
+            reader.ReadText("the length of a name"),
+            reader.ReadText("the length of an ID"),
+            reader.ReadText("the length of a URL"),
+            tables,
+            reader.ReadText("the length of a secret")
+        )
+        {
+            Revision = ReadRevision(ref reader),
+            Cluster = unchecked((ulong)reader.ReadInt64("a cluster ID")),
+            PreviousSecret = reader.ReadText("the length of a secret"),
+            PreviousSecretExpires = ReadTime(ref reader),
+            Progress = ReadProgress(ref reader),
+        };
+    }
+
+    private static WebhookChange.Report ReadReport(ref SqlByteReader reader)
+    {
+        var items = new (string, string, long, WebhookProgress)[reader.ReadCount("the number of webhooks", 8)];
+        for (int i = 0; i < items.Length; i++)
+        {
+            items[i] = (
+                reader.ReadText("the length of a name"),
+                reader.ReadText("the length of an ID"),
+                ReadRevision(ref reader),
+                ReadProgress(ref reader)
+            );
+        }
+
+        return new WebhookChange.Report(items);
+    }
+
+    private static WebhookProgress ReadProgress(ref SqlByteReader reader) =>
+        new(reader.ReadNumber("a position", 0, long.MaxValue))
+        {
+            IsSuspended = reader.ReadNumber("whether a webhook is suspended", 0, 1) == 1,
+            Error = reader.ReadText("the length of an error"),
+            FailingSince = ReadTime(ref reader),
+            FailedPosition = reader.ReadNumber("a position", 0, long.MaxValue),
+        };
+
+    private static long ReadRevision(ref SqlByteReader reader) => reader.ReadNumber("a revision", 1, long.MaxValue - 1);
+
+    private static DateTimeOffset? ReadTime(ref SqlByteReader reader) =>
+        reader.ReadNumber("a time", 0, UnixMillisecondsMax) is > 0 and var milliseconds
+            ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds)
+            : null;
+}

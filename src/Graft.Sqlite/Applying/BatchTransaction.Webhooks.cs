@@ -1,0 +1,19 @@
+namespace Graft.Sqlite;
+
+/// <content>Applies changes to webhooks.</content>
+internal sealed partial class BatchTransaction
+{
+    private byte[] ChangeWebhooks(ReadOnlyMemory<byte> body)
+    {
+        WebhookChange change = WebhookCodec.ReadChange(body);
+        if (!ReplicatesEffects)
+        {
+            return _executor.RefuseUnread(ChangeErrors.NeedsEffects);
+        }
+
+        Open();
+        return WebhookStore.Apply(session, change) is { } error
+            ? _executor.RefuseUnread(error)
+            : _executor.DoneResult();
+    }
+}

@@ -1,0 +1,53 @@
+using Graft.Sqlite;
+
+namespace Graft.Data.Tests;
+
+/// <summary>Tests <see cref="GraftDataSource.ReadChangesAsync"/>.</summary>
+public sealed class RowChangeTests
+{
+    [Fact]
+    public void The_stream_continues_exactly_once_through_the_loss_of_each_node_and_an_outage() =>
+        DataWorld.Play(static async world =>
+        {
+            GraftDataSource source = world.Connect();
+            var options = new ChangeStreamOptions { Tables = ["t"], From = 0 };
+            ChangeStreamException off = await Assert.ThrowsAsync<ChangeStreamException>(async () =>
+                await source.ReadChangesAsync(options, CancellationToken.None).FirstAsync(CancellationToken.None)
+            );
+            await WriteAsync(SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])));
+            await WriteAsync(SqlWire.EncodeChangeRetention(ChangeRetention.Default));
+            ValueTask<long[]> received = source
+                .ReadChangesAsync(options, CancellationToken.None)
+                .Where(static change => change.Kind == RowChangeKind.Insert)
+                .Select(static change => change.After![0].Integer)
+                .Take(8)
+                .ToArrayAsync(CancellationToken.None);
+
+            int next = 1;
+            foreach (string lost in (string[])["a", "b", "c", "abc"])
+            {
+                await world.DelayAsync(30_000);
+                Array.ForEach([.. lost], node => world.Silence($"{node}"));
+                await WriteAsync(
+                    SqlWire.Encode(new SqlRequest([new SqlStatement($"INSERT INTO t VALUES ({next++}), ({next++})")]))
+                );
+                await world.DelayAsync(60_000);
+                Assert.False(received.IsCompleted);
+                world.Heal();
+            }
+
+            Assert.Equal(ChangeStreamError.Disabled, off.Error);
+            Assert.Equal([1, 2, 3, 4, 5, 6, 7, 8], await received);
+
+            async Task WriteAsync(byte[] command) =>
+                Assert.Null(
+                    SqlWire
+                        .DecodeAnswer(
+                            (
+                                await world.Nodes.Leader.Group().WriteAsync(command, default, CancellationToken.None)
+                            ).Answer
+                        )
+                        .FirstFailure
+                );
+        });
+}

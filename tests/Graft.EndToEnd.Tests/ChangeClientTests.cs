@@ -1,0 +1,34 @@
+using System.Globalization;
+
+namespace Graft.EndToEnd.Tests;
+
+/// <summary>Unmodified npm packages subscribe to row changes and verify webhooks.</summary>
+[Trait("Tier", "All")]
+public sealed class ChangeClientTests
+{
+    [Fact]
+    public async Task Eventsource_and_standardwebhooks_receive_every_change_although_the_leader_is_killed()
+    {
+        await using var nodes = new GraftNodes { Environment = [("GRAFT_WEBHOOK_HOST", "127.0.0.1")] };
+        var client = new NpmProject(Directory.CreateDirectory(nodes.PathOf("client")).FullName);
+        await client.InstallAsync("ChangesJs", nodes.Bound);
+        await nodes.StartAsync(3);
+        while (!(await nodes.UntilAsync(0, "status")).Out.Contains("3/3 voters", StringComparison.Ordinal))
+        {
+            await Task.Delay(GraftCommand.PollInterval, nodes.Bound);
+        }
+
+        (int code, string output) = await client.RunAsync(
+            "node",
+            [
+                "check.mjs",
+                nodes[0].Id.ToString(CultureInfo.InvariantCulture),
+                .. nodes.Addresses.Select(static address => $"http://{address}"),
+            ],
+            nodes.Bound
+        );
+
+        Assert.True(code == 0, output);
+        Assert.Contains("Every change arrived once.", output, StringComparison.Ordinal);
+    }
+}

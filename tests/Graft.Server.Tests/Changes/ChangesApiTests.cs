@@ -1,0 +1,214 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Graft.Sqlite;
+
+namespace Graft.Server.Tests;
+
+/// <summary>Tests the stream of row changes over HTTP.</summary>
+public sealed class ChangesApiTests
+{
+    internal static async Task<SqliteServer> StartAsync(Action<ServerOptions>? configure = null)
+    {
+        SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+        {
+            options.Replication = ReplicationMode.Effects;
+            configure?.Invoke(options);
+        });
+        await ExecuteAsync(server, "CREATE TABLE t(id INTEGER PRIMARY KEY, v); CREATE TABLE other(v)");
+        Assert.StartsWith(
+            """200 {"changes":{"max_age_seconds":86400,"max_bytes":1073741824},""",
+            await server.Client.PostAsync("/api/v1/settings", """{"changes":true}"""),
+            StringComparison.Ordinal
+        );
+        return server;
+    }
+
+    internal static async Task ExecuteAsync(SqliteServer server, string sql)
+    {
+        SqlWritten written = await server.Server.Database.ExecuteAsync(
+            new SqlRequest([new SqlStatement(sql)]),
+            cancellation: TestContext.Current.CancellationToken
+        );
+        Assert.Null(written.Answer.FirstFailure);
+    }
+
+    [Fact]
+    public async Task A_copy_and_later_changes_arrive_with_exact_values()
+    {
+        await using SqliteServer server = await StartAsync();
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 9007199254740993)");
+        using Subscriber subscriber = await Subscriber.OpenAsync(server, "table=t&rows");
+
+        await ExecuteAsync(server, "INSERT INTO other VALUES (1); UPDATE t SET id = 2, v = x'00ff'; DELETE FROM t");
+
+        Assert.Equal(
+            [
+                """{"op":"reset"}""",
+                """{"op":"schema","table":"t","object_type":"table","sql":"""
+                    + "\"CREATE TABLE t(id INTEGER PRIMARY KEY, v)\"}",
+                """{"op":"row","table":"t","rowid":1,"after":{"id":1,"v":{"$integer":"9007199254740993"}}}""",
+                """{"op":"commit","changes":3}""",
+                """{"op":"update","table":"t","rowid":2,"old_rowid":1,"before":{"id":1,"v":"""
+                    + """{"$integer":"9007199254740993"}},"after":{"id":2,"v":{"$blob":"AP8="}}}""",
+                """{"op":"delete","table":"t","rowid":2,"before":{"id":2,"v":{"$blob":"AP8="}}}""",
+                """{"op":"commit","changes":2}""",
+            ],
+            await subscriber.TakeAsync(7)
+        );
+    }
+
+    [Fact]
+    public async Task A_browser_resumes_after_any_event_without_gaps_or_duplicates()
+    {
+        await using SqliteServer server = await StartAsync();
+        using Subscriber first = await Subscriber.OpenAsync(server, "table=t", Subscriber.Events);
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)");
+        await ExecuteAsync(server, "INSERT INTO other VALUES (1)");
+        await ExecuteAsync(server, "DELETE FROM t WHERE id < 3; DROP TABLE t");
+        (List<string> items, List<string> ids) = ([], []);
+        for (int i = 0; i < 8; i++)
+        {
+            items.AddRange(await first.TakeAsync(1));
+            ids.Add(first.LastEventId);
+        }
+
+        for (int i = 1; i < items.Count; i++)
+        {
+            using Subscriber resumed = await Subscriber.OpenAsync(
+                server,
+                "table=t&from=0",
+                Subscriber.Events,
+                ("Last-Event-ID", ids[i - 1])
+            );
+
+            Assert.Equal(items[i..], await resumed.TakeAsync(items.Count - i));
+            Assert.Equal(ids[^1], resumed.LastEventId);
+        }
+    }
+
+    [Fact]
+    public async Task A_browser_with_an_unusable_position_gets_a_new_copy_only_if_it_asked_for_rows()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        using Subscriber refused = await Subscriber.OpenAsync(
+            server,
+            "table=t",
+            Subscriber.Events,
+            ("Last-Event-ID", "7.2")
+        );
+        using Subscriber copied = await Subscriber.OpenAsync(
+            server,
+            "table=t&rows",
+            Subscriber.Events,
+            ("Last-Event-ID", "7.2")
+        );
+
+        Assert.Equal(HttpStatusCode.Gone, refused.Response.StatusCode);
+        Assert.Equal(["""{"op":"reset"}"""], await copied.TakeAsync(1));
+        Assert.Empty(copied.LastEventId);
+    }
+
+    [Fact]
+    public async Task Beyond_the_limit_a_browser_is_told_to_retry_and_shutdown_ends_the_open_streams()
+    {
+        await using SqliteServer server = await StartAsync(static options =>
+            (options.HttpConnectionsMax, options.DrainTimeout) = (7, TimeSpan.FromHours(1))
+        );
+        using Subscriber open = await Subscriber.OpenAsync(server, "");
+
+        using Subscriber lines = await Subscriber.OpenAsync(server, "");
+        using Subscriber browser = await Subscriber.OpenAsync(server, "", Subscriber.Events);
+        JsonObject? retry = await browser.NextAsync();
+        await server.Server.DisposeAsync();
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, lines.Response.StatusCode);
+        Assert.Equal((HttpStatusCode.OK, "unavailable"), (browser.Response.StatusCode, (string?)retry!["code"]));
+        Assert.Equal(
+            ["""{"op":"error","code":"unavailable","error":"this node is stopping"}"""],
+            await open.TakeAsync(1)
+        );
+        Assert.Null(await open.NextAsync());
+    }
+
+    [Fact]
+    public async Task Invalid_requests_are_refused_and_turning_changes_off_ends_a_stream()
+    {
+        await using SqliteServer server = await StartAsync();
+        using Subscriber open = await Subscriber.OpenAsync(server, "");
+
+        foreach (string value in (string[])["1", """{"max_bytes":1}""", """{"max_age_seconds":-1}""", """{"age":1}"""])
+        {
+            Assert.Equal(
+                "400",
+                (await server.Client.PostAsync("/api/v1/settings", $$"""{"changes":{{value}}}"""))[..3]
+            );
+        }
+
+        Assert.Equal("404", (await server.Client.GetAsync("/api/v1/changes?table=none"))[..3]);
+        Assert.Equal("400", (await server.Client.GetAsync("/api/v1/changes?tables=t"))[..3]);
+        await server.Client.PostAsync("/api/v1/settings", """{"changes":false}""");
+        Assert.Equal("disabled", (string?)(await open.NextAsync())!["code"]);
+        Assert.Equal("409", (await server.Client.GetAsync("/api/v1/changes"))[..3]);
+    }
+
+    [Fact]
+    public async Task No_change_is_sent_after_the_token_or_the_permission_is_revoked()
+    {
+        Assert.SkipUnless(Testing.ServerReplication.Mode == ReplicationMode.Effects, "Row changes require effects.");
+        await using var cluster = new SecuredServer();
+        await cluster.InitializeAsync();
+        await ExecuteAsync(cluster.First, "CREATE TABLE t(v); CREATE TABLE other(v)");
+        await cluster.First.Server.Database.SetChangeRetentionAsync(
+            ChangeRetention.Default,
+            default,
+            TestContext.Current.CancellationToken
+        );
+        await cluster.SetAsync("ann", "read");
+        await cluster.SetAsync("bob", "read");
+        using Subscriber ann = await Subscriber.OpenAsync(
+            cluster.First,
+            "",
+            SecuredServer.Bearer(await cluster.AddTokenAsync("ann"))
+        );
+        using Subscriber bob = await Subscriber.OpenAsync(
+            cluster.First,
+            "",
+            SecuredServer.Bearer(await cluster.AddTokenAsync("bob"))
+        );
+
+        await cluster.ChangeAsync(static list => new AccountChange.RevokeToken(
+            list.Revision,
+            list.Tokens.Values.Single(static token => token.User == "ann").Id
+        ));
+        await cluster.SetAsync("bob", "read:other");
+        await ExecuteAsync(cluster.First, "INSERT INTO t VALUES (1); INSERT INTO other VALUES (2)");
+
+        Assert.Equal("unauthorized", (string?)(await ann.NextAsync())!["code"]);
+        Assert.Equal(
+            ["""{"op":"insert","table":"other","rowid":1,"after":{"v":2}}""", """{"op":"commit","changes":1}"""],
+            await bob.TakeAsync(2)
+        );
+    }
+
+    [Fact]
+    public async Task A_client_that_accepts_no_data_is_dropped()
+    {
+        await using SqliteServer server = await StartAsync();
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, randomblob(100000))");
+        await using ChangeSubscription subscription = server.Server.Database.Subscribe(
+            new ChangeStreamOptions { From = 0 }
+        );
+        var clock = new HastyClock();
+        var writer = new ChangeWriter(isEventStream: false, ValueEncoding.Lossless, includesRows: false, default);
+        var stream = new ChangeStream(subscription, writer, new System.IO.Pipelines.Pipe().Writer, clock);
+
+        bool hasEndedCleanly = await stream.RunAsync(
+            await subscription.NextAsync(default, TestContext.Current.CancellationToken),
+            TestContext.Current.CancellationToken
+        );
+
+        Assert.False(hasEndedCleanly);
+        Assert.Equal(ChangeStream.SendTimeout, clock.Waits[0]);
+    }
+}

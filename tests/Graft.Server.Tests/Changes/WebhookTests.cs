@@ -1,0 +1,181 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Graft.Consensus;
+using Graft.Sqlite;
+using Graft.Testing;
+using static Graft.Server.Tests.ChangesApiTests;
+
+namespace Graft.Server.Tests;
+
+/// <summary>Tests webhooks against receivers on loopback.</summary>
+public sealed class WebhookTests
+{
+    [Fact]
+    public async Task Transactions_arrive_signed_in_order_and_in_bounded_parts()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync(static options => options.WebhookHosts.Add("127.0.0.1"));
+        string old = await AddAsync(server, receiver);
+        await server.Client.PostAsync("/api/v1/webhooks/pause?name=hook");
+        string secret = SecretOf(await server.Client.PostAsync("/api/v1/webhooks/rotate?name=hook"));
+
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 'a'); INSERT INTO other VALUES (1)");
+        await ExecuteAsync(server, "INSERT INTO t VALUES (2, zeroblob(300000)), (3, zeroblob(300000))");
+        await server.Client.PostAsync("/api/v1/webhooks/resume?name=hook");
+        WebhookReceiver.Request[] all =
+        [
+            await receiver.NextAsync(),
+            await receiver.NextAsync(),
+            await receiver.NextAsync(),
+        ];
+
+        Assert.Equal(
+            ["0 true 1", "0 false 2", "1 true 3"],
+            all.Select(static request => JsonNode.Parse(request.Body)!["data"]!)
+                .Select(static data => $"{data["part"]} {data["last"]} {data["changes"]!.AsArray().Single()!["rowid"]}")
+        );
+        Assert.Distinct(all.Select(static request => request.Id), StringComparer.Ordinal);
+        Assert.All(all, request => Assert.Equal($"{Sign(secret, request)} {Sign(old, request)}", request.Signatures));
+    }
+
+    [Fact]
+    public async Task A_failed_message_is_repeated_unchanged_with_backoff_and_no_redirect_is_followed()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync();
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
+        await ExecuteAsync(server, "INSERT INTO t VALUES (2, 2)");
+        Array.ForEach([500, 307, 429, 204, 410], receiver.Statuses.Enqueue);
+        using var client = new WebhookClient([receiver.Url.Authority], TimeProvider.System);
+        var clock = new HastyClock();
+        var sender = new WebhookSender(
+            new Webhook("hook", "0", receiver.Url.AbsoluteUri, ["t"], "AAAA"),
+            client,
+            clock,
+            static () => { }
+        );
+
+        await sender.RunAsync(new ReplicatedDatabase(server.Server.Database), TestContext.Current.CancellationToken);
+
+        WebhookReceiver.Request first = await receiver.NextAsync();
+        for (int retry = 0; retry < 3; retry++)
+        {
+            WebhookReceiver.Request again = await receiver.NextAsync();
+            Assert.Equal(("/hook", first.Id, first.Body), (again.Path, again.Id, again.Body));
+        }
+
+        Assert.Equal([1, 2, 90], clock.Waits.Select(static wait => Math.Ceiling(wait.TotalSeconds)));
+        Assert.Equal((long)JsonNode.Parse(first.Body)!["data"]!["position"]!, sender.Progress.Position);
+        Assert.True(sender.Progress.IsSuspended);
+    }
+
+    [Fact]
+    public async Task A_stopped_webhook_raises_the_alert_and_no_report_contains_a_secret()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync(static options => options.WebhookHosts.Add("127.0.0.1"));
+        string secret = await AddAsync(server, receiver);
+        receiver.Statuses.Enqueue(410);
+        Task stopped = server.Server.Database.Machine.Webhooks.Next;
+
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
+        using CancellationTokenSource bound = HangLimit.Start();
+        await stopped.WaitAsync(bound.Token);
+
+        string all = "";
+        foreach (
+            string path in (string[])
+                ["/api/v1/webhooks", "/metrics", "/status", "/api/v1/log?from=1", "/db/backup?fmt=sql", "/db/backup"]
+        )
+        {
+            all += await server.Client.GetAsync(path);
+        }
+
+        Assert.Contains("\"state\":\"stopped\",\"stuck\":true", all, StringComparison.Ordinal);
+        Assert.Matches(@"\ngraft_webhooks_stuck(\{.*\})? 1\n", all);
+        Assert.DoesNotContain(secret["whsec_".Length..], all, StringComparison.Ordinal);
+        Assert.DoesNotContain("private", all, StringComparison.Ordinal);
+        Assert.DoesNotContain("webhook hook", all, StringComparison.Ordinal);
+
+        await server.Client.PostAsync("/api/v1/webhooks/resume?name=hook");
+        Assert.Equal((await receiver.NextAsync()).Id, (await receiver.NextAsync()).Id);
+    }
+
+    [Fact]
+    public async Task A_host_that_was_not_allowed_is_neither_accepted_nor_called()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync();
+        using var client = new WebhookClient([], TimeProvider.System);
+
+        string response = await server.Client.PostAsync(
+            "/api/v1/webhooks",
+            $$"""{"name":"hook","url":"{{receiver.Url}}"}"""
+        );
+        WebhookFailure? failure = await client.SendAsync(
+            new Webhook("hook", "0", receiver.Url.AbsoluteUri, [], "AAAA"),
+            new WebhookMessage("msg", 1, default),
+            TestContext.Current.CancellationToken
+        );
+
+        Assert.StartsWith("409 this node may not call", response, StringComparison.Ordinal);
+        Assert.Contains("--webhook-host", failure!.Reason, StringComparison.Ordinal);
+    }
+
+    // Only compares strings.
+    [Theory]
+    [InlineData("hooks.example", "https://HOOKS.example:8443/a", true)]
+    [InlineData("hooks.example:443", "https://hooks.example/a", true)]
+    [InlineData("hooks.example:443", "http://hooks.example/a", false)]
+    [InlineData("hooks.example", "https://hooks.example.other.example/", false)]
+    [InlineData("hooks.example", "https://other.example/hooks.example", false)]
+    [InlineData("[::1]:9000", "http://[::1]:9000/", true)]
+    [InlineData("*", "https://hooks.example/", false)]
+    public void An_entry_allows_exactly_its_host_and_port(string entry, string text, bool isAllowed) =>
+        Assert.Equal(isAllowed, WebhookAllowList.Allows([entry], new Uri(text)));
+
+    [Fact]
+    public void A_webhook_is_stuck_after_five_minutes_when_overtaken_and_in_a_copied_cluster()
+    {
+        DateTimeOffset start = DateTimeOffset.UnixEpoch;
+        var failing = new Webhook("hook", "0", "", [], "")
+        {
+            Cluster = 1,
+            Progress = new WebhookProgress(10)
+            {
+                Error = "failed",
+                FailingSince = start,
+                FailedPosition = 20,
+            },
+        };
+
+        Assert.False(WebhookStatus.Of(failing, new ClusterId(1), 10, start.AddMinutes(4)).IsStuck);
+        Assert.True(WebhookStatus.Of(failing, new ClusterId(1), 10, start.AddMinutes(5)).IsStuck);
+        Assert.True(WebhookStatus.Of(failing, new ClusterId(1), 30, start).IsStuck);
+        Assert.Equal("stopped", WebhookStatus.Of(failing, new ClusterId(2), 10, start).State);
+    }
+
+    private static async Task<string> AddAsync(SqliteServer server, WebhookReceiver receiver) =>
+        SecretOf(
+            await server.Client.PostAsync(
+                "/api/v1/webhooks",
+                $$"""{"name":"hook","url":"{{receiver.Url}}","tables":["t"]}"""
+            )
+        );
+
+    private static string SecretOf(string response)
+    {
+        Assert.StartsWith("200 ", response, StringComparison.Ordinal);
+        return (string)JsonNode.Parse(response[4..])!["secret"]!;
+    }
+
+    private static string Sign(string secret, WebhookReceiver.Request request) =>
+        "v1,"
+        + Convert.ToBase64String(
+            HMACSHA256.HashData(
+                Convert.FromBase64String(secret["whsec_".Length..]),
+                Encoding.UTF8.GetBytes($"{request.Id}.{request.Timestamp}.{request.Body}")
+            )
+        );
+}
