@@ -71,6 +71,8 @@ public sealed class HelpTopicTests
     [InlineData("retention", "continuous-backup")]
     [InlineData("network partition", "agreement")]
     [InlineData("replication lag", "metrics")]
+    [InlineData("embeddings", "vector-search")]
+    [InlineData("embedding", "vector-search")]
     [InlineData("quickstart", "first-cluster")]
     [InlineData("rotate certificate", "security")]
     [InlineData("high availability", "failures")]

@@ -7,6 +7,7 @@ using Graft.Bench.Locks;
 using Graft.Bench.Programs;
 using Graft.Bench.Strangers;
 using Graft.Bench.Transactions;
+using Graft.Bench.Vectors;
 
 return args switch
 {
@@ -18,6 +19,7 @@ return args switch
     ["replication", ..] => await ReplicationCommand.RunAsync(args.AsMemory(1)),
     ["changes", ..] => await ChangesCommand.RunAsync(args.AsMemory(1)),
     ["transactions", ..] => await TransactionsCommand.RunAsync(args.AsMemory(1)),
+    ["vectors", ..] => await VectorsCommand.RunAsync(args.AsMemory(1)),
     ["locks", ..] => await LocksCommand.RunAsync(args.AsMemory(1)),
     ["strangers", ..] => await StrangersCommand.RunAsync(args.AsMemory(1)),
     ["follower", ..] => await FollowerCommand.RunAsync(args.AsMemory(1)),

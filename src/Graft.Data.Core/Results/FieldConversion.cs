@@ -29,6 +29,9 @@ internal static class FieldConversion
                 ? DateOnly.FromDateTime(rows.GetDateTime(at))
                 : DateOnly.Parse(rows.GetString(at), CultureInfo.InvariantCulture),
         [typeof(TimeOnly)] = static (rows, at) => TimeOnly.Parse(rows.GetString(at), CultureInfo.InvariantCulture),
+        [typeof(float[])] = static (rows, at) => rows.GetVector(at),
+        [typeof(Memory<float>)] = static (rows, at) => new Memory<float>(rows.GetVector(at)),
+        [typeof(ReadOnlyMemory<float>)] = static (rows, at) => new ReadOnlyMemory<float>(rows.GetVector(at)),
     };
 
     /// <summary>Returns the converter for a type, or null if there is none.</summary>

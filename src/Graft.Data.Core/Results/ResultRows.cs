@@ -160,6 +160,8 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
 
     internal byte[] GetBlob(int ordinal) => StoredValue.ToBlob(NotNull(ordinal));
 
+    internal float[] GetVector(int ordinal) => VectorValue.ToArray(NotNull(ordinal));
+
     internal char GetChar(int ordinal) =>
         NotNull(ordinal) is { Kind: SqlValueKind.Text } && GetString(ordinal) is [var only]
             ? only

@@ -4,7 +4,9 @@ using Microsoft.Data.Sqlite;
 
 namespace Graft.Data;
 
-/// <summary>Converts .NET values to SQLite values in the same way as <c>Microsoft.Data.Sqlite</c>.</summary>
+/// <summary>
+/// Converts .NET values to SQLite values in the same way as <c>Microsoft.Data.Sqlite</c>, and also converts vectors.
+/// </summary>
 internal static class ParameterValue
 {
     /// <summary>Returns the default SQLite type for a value.</summary>
@@ -25,7 +27,7 @@ internal static class ParameterValue
             or TimeSpan => SqliteType.Text,
             bool or byte or sbyte or short or ushort or int or uint or long or ulong => SqliteType.Integer,
             double or float => SqliteType.Real,
-            byte[] => SqliteType.Blob,
+            byte[] or float[] or Memory<float> or ReadOnlyMemory<float> => SqliteType.Blob,
             var other => throw Unknown(other),
         };
 
@@ -47,6 +49,9 @@ internal static class ParameterValue
             double real => Real(real),
             float real => Real(real),
             byte[] bytes => SqlValue.FromBlob(Truncate(bytes, size)),
+            float[] vector => VectorValue.From(vector),
+            Memory<float> vector => VectorValue.From(vector.Span),
+            ReadOnlyMemory<float> vector => VectorValue.From(vector.Span),
             byte integer => SqlValue.FromInteger(integer),
             sbyte integer => SqlValue.FromInteger(integer),
             short integer => SqlValue.FromInteger(integer),

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Graft.Bench.Http;
 
-/// <summary>A cluster of three <c>graft start</c> processes.</summary>
+/// <summary>A cluster of <c>graft start</c> processes, by default three.</summary>
 internal sealed class OwnHttpCluster : IHttpCluster
 {
     private const int Nodes = 3;
@@ -27,17 +27,28 @@ internal sealed class OwnHttpCluster : IHttpCluster
     internal static Task<IHttpCluster> StartAsync(string root, string? otherBuild, CancellationToken cancellation) =>
         StartAsync(root, otherBuild, [], cancellation);
 
+    /// <summary>Starts a cluster with additional arguments for each server.</summary>
+    /// <exception cref="IOException">A server didn't start.</exception>
+    internal static Task<IHttpCluster> StartAsync(
+        string root,
+        string? otherBuild,
+        string[] options,
+        CancellationToken cancellation
+    ) => StartAsync(root, otherBuild, options, Nodes, cancellation);
+
     /// <param name="root">The parent of the data directories.</param>
     /// <param name="otherBuild">
     /// The Graft.Cli.dll of another build; null for the one in this program's directory.
     /// </param>
     /// <param name="options">Additional arguments for each server.</param>
+    /// <param name="nodes">The number of servers.</param>
     /// <param name="cancellation">Cancels the start and kills any started servers.</param>
     /// <exception cref="IOException">A server didn't start.</exception>
     internal static async Task<IHttpCluster> StartAsync(
         string root,
         string? otherBuild,
         string[] options,
+        int nodes,
         CancellationToken cancellation
     )
     {
@@ -47,7 +58,7 @@ internal sealed class OwnHttpCluster : IHttpCluster
             string program = otherBuild ?? Path.Join(AppContext.BaseDirectory, "Graft.Cli.dll");
             root = otherBuild is null ? root : Path.Join(root, "other");
             string? bootstrapNode = null;
-            for (int node = 0; node < Nodes; node++)
+            for (int node = 0; node < nodes; node++)
             {
                 string[] peer = bootstrapNode is null ? ["--bootstrap"] : ["-c", bootstrapNode];
                 var server = ServerChild.Start(

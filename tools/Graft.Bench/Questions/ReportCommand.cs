@@ -28,6 +28,7 @@ internal static class ReportCommand
               cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
               replication                                                  effects against statement replication
               changes                                                      the delay and cost of row changes
+              vectors                                                      vector search against libSQL
               core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;
 
