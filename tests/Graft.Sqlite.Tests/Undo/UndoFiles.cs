@@ -120,7 +120,20 @@ internal sealed unsafe class UndoFiles : IDisposable
     internal string? TryWrite(ReadOnlySpan<byte> sql)
     {
         _index++;
+
+        // A node drops a table without the implicit DELETE, which a RESTRICT action can fail.
+        bool suspendsKeys = _replay is not null && _enforcesKeys && sql.StartsWith("DROP TABLE"u8);
+        if (suspendsKeys)
+        {
+            Live.Execute("PRAGMA foreign_keys=OFF");
+        }
+
         string? error = TryWriteLive(sql);
+        if (suspendsKeys)
+        {
+            Live.Execute("PRAGMA foreign_keys=ON");
+        }
+
         if (_replay is { } replay && !sql.IsEmpty)
         {
             if (_writesBeforeSwitch-- == 0)

@@ -47,6 +47,12 @@ public sealed class UndoPropertyTests
     [Fact]
     public void A_second_undo_can_renumber_a_row_that_the_first_one_skipped() => Assert.Null(Run(45));
 
+    [Theory]
+    [InlineData(834)]
+    [InlineData(1193)]
+    public void A_dropped_table_that_restricts_its_own_deletes_is_restored(int seed) =>
+        Assert.Null(Run(seed, UndoEvidence.Replay));
+
     internal static int? Setting(string name) =>
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
