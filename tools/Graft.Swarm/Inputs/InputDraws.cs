@@ -56,6 +56,38 @@ internal sealed class InputDraws
         return [.. steps];
     }
 
+    /// <summary>Adds requests that need effects replication to a script, without changing its other steps.</summary>
+    internal InputStep[] WithEffectsOnly(InputStep[] steps) =>
+        [
+            .. steps.SelectMany(
+                IEnumerable<InputStep> (step) =>
+                    step.Kind == InputKind.Write && _random.Chance(120)
+                        ? [step, Temporary() with { Number = step.Number + 1 }]
+                        : [step]
+            ),
+        ];
+
+    // The request is atomic and drops its objects, because the reference connection would keep them.
+    private InputStep Temporary()
+    {
+        string[] math = ["sin", "acos", "tanh", "exp", "ln", "log2"];
+        string function = math[_random.Next(0, math.Length - 1)];
+        string[] statements =
+        [
+            $"CREATE TEMP TABLE numbers(x, y DEFAULT ({function}(0.5)), z AS (pow(x, y)) STORED)",
+            $"CREATE INDEX temp.of_numbers ON numbers({function}(x))",
+            "CREATE TEMP VIEW sums AS SELECT count(*), total(z) FROM numbers",
+            "CREATE TEMP TRIGGER halves AFTER INSERT ON numbers BEGIN UPDATE numbers SET y=atan2(y, 2); END",
+            $"INSERT INTO numbers(x) VALUES ({function}(?)), (?)",
+            _random.Chance(500) ? $"CREATE TEMP TABLE copied AS {_statements.Read()}" : "CREATE TABLE temp.copied(a)",
+            _statements.Write(),
+            "SELECT * FROM numbers, sums; SELECT * FROM copied",
+            "DROP VIEW sums; DROP TABLE numbers; DROP TABLE copied",
+        ];
+        SqlStatement[] bound = [.. statements.Select(sql => WithParameters(Encoding.UTF8.GetBytes(sql)))];
+        return new InputStep(InputKind.Write, [new SqlRequest(bound) { AllOrNothing = true }]);
+    }
+
     private InputStep Step() =>
         _random.Next(0, 19) switch
         {
@@ -116,9 +148,11 @@ internal sealed class InputDraws
         return new SqlRequest(statements) { AllOrNothing = allOrNothing };
     }
 
-    private SqlStatement Statement(string sql)
+    private SqlStatement Statement(string sql) =>
+        WithParameters(_random.Chance(60) ? TextBender.Bend(sql, _random) : Encoding.UTF8.GetBytes(sql));
+
+    private SqlStatement WithParameters(byte[] text)
     {
-        byte[] text = _random.Chance(60) ? TextBender.Bend(sql, _random) : Encoding.UTF8.GetBytes(sql);
         var parameters = new List<SqlParameter>();
         foreach (byte one in text)
         {

@@ -28,8 +28,9 @@ internal sealed class InputLayer(bool forcesEffects = false) : SeedLayer
 
     internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
     {
-        InputStep[] steps = new InputDraws(seed).Script(InputsEach);
+        var draws = new InputDraws(seed);
         bool usesEffects = forcesEffects || Arguments.IsEffectsSeed(seed);
+        InputStep[] steps = usesEffects ? draws.WithEffectsOnly(draws.Script(InputsEach)) : draws.Script(InputsEach);
         var refusals = new List<string>();
         var clock = Stopwatch.StartNew();
         (int At, string Message)? fault = InputStory.Run(steps, usesEffects, refusals.Add, out ulong digest);
