@@ -100,6 +100,7 @@ public sealed class AlterColumnTests
     [InlineData("author ALTER COLUMN age TO age COLLATE nosuch", "no such collation")]
     [InlineData("author ALTER COLUMN age TO age COLLATE EF_DECIMAL", "EF_DECIMAL isn't allowed")]
     [InlineData("author ALTER COLUMN age TO age CHECK (rtreecheck('f') = 1)", "rtreecheck")]
+    [InlineData("author ALTER COLUMN age TO age CHECK (vector32('[1]') NOTNULL)", "vector32() isn't allowed")]
     [InlineData("author ALTER COLUMN adult TO adult INT", "no such column: \"adult\"")]
     [InlineData("nosuch ALTER COLUMN a TO a", "no such table: nosuch")]
     [InlineData("other.author ALTER COLUMN age TO age", "no such table: other.author")]
@@ -159,6 +160,19 @@ public sealed class AlterColumnTests
 
         Assert.Equal(ResultCode.ConstraintForeignKey, (await database.ExecuteAsync(Alter)).FirstFailure?.Code);
         Assert.Null((await database.ExecuteAsync($"{Alter}; UPDATE log SET what=1")).FirstFailure);
+    }
+
+    [Fact]
+    public async Task A_vector_index_survives()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE t(a, v F32_BLOB(2)); CREATE INDEX i ON t(libsql_vector_idx(v)); "
+                + "INSERT INTO t(rowid, a, v) VALUES (4, 1, vector32('[1,0]')), (8, 2, vector32('[0,1]'))"
+        );
+
+        Assert.Null((await database.ExecuteAsync("ALTER TABLE t ALTER COLUMN a TO a TEXT")).FirstFailure);
+
+        Assert.Equal("8", await database.RowsAsync("SELECT id FROM vector_top_k('i', '[0,2]', 1)"));
     }
 
     [Fact]

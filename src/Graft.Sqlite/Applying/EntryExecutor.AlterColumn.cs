@@ -73,11 +73,23 @@ internal sealed partial class EntryExecutor
             : null;
     }
 
-    private string? WhyNotDefine(SchemaObject table) =>
-        SchemaCollations.HasDecimal(table.Sql)
+    // The checks of CREATE TABLE that the authorizer doesn't make.
+    private string? WhyNotDefine(SchemaObject table)
+    {
+        try
+        {
+            VectorIndexSql.EnsurePortable(table.Sql);
+        }
+        catch (SqliteException notPortable)
+        {
+            return notPortable.Message;
+        }
+
+        return SchemaCollations.HasDecimal(table.Sql)
             ? session.Errors.DecimalCollationInSchema
             : UnmeteredCallDetector.WhyNot(table.Sql, session.Rules, session.Errors, isExact: true)
                 ?? ColumnCalls.FindForbidden([table]).Values.FirstOrDefault();
+    }
 
     private bool EndRebuild(ColumnAlteration alteration, (int Code, string Message)? failure)
     {
