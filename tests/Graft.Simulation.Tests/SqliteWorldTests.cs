@@ -73,6 +73,19 @@ public sealed class SqliteWorldTests
     }
 
     [Fact]
+    public void Subscribers_see_every_row_change_once_and_in_order_under_faults()
+    {
+        var subscribers = new ChangeSubscribers();
+        var settings = new NodeRunSettings { Seconds = 2, Subject = SqliteSubject.Make(subscribers) };
+
+        NodeSeedReport report = NodeWorld.Run(6, settings);
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+        Assert.InRange(subscribers.Delivered, 50, int.MaxValue);
+        Assert.Contains("ChangesInterrupted", report.Marks);
+    }
+
+    [Fact]
     public void A_cluster_switches_to_effects_replication_under_load_and_faults()
     {
         Subject subject = SqliteSubject.Make(effects: EffectsStart.UnderLoad);

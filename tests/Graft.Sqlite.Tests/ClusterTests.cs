@@ -37,6 +37,48 @@ public sealed class ClusterTests
         );
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Effects)]
+    public void Row_changes_are_read_on_a_follower_through_a_failover_and_expire_when_idle() =>
+        Play(
+            static async (world, at) =>
+            {
+                await world.StartThreeAsync();
+                await WriteAsync(at("a"), "CREATE TABLE t(a); INSERT INTO t VALUES (1)");
+                await at("b").SetChangeRetentionAsync(new ChangeRetention(TimeSpan.FromSeconds(20), 1 << 20));
+                await using IAsyncEnumerator<RowChange> stream = at("c")
+                    .ReadChangesAsync(new ChangeStreamOptions { IncludeRows = true })
+                    .GetAsyncEnumerator();
+                Assert.Equal("Reset; Schema t; Row t 1; Commit", await NextTransactionAsync(stream));
+
+                Task<string> waiting = NextTransactionAsync(stream);
+                await world.StopAsync("a");
+                await WriteAsync(at("b"), "UPDATE t SET a=2");
+                Assert.Equal("Update t 1 2; Commit", await waiting);
+
+                using var stop = new CancellationTokenSource();
+                Task[] loops = [at("b").KeepAgreedAsync(stop.Token), at("c").KeepAgreedAsync(stop.Token)];
+                await Task.Delay(TimeSpan.FromSeconds(2), world.World.Time);
+                Assert.NotEqual(0, at("c").Machine.ChangeStatistics!.Bytes);
+                await Task.Delay(TimeSpan.FromSeconds(23), world.World.Time);
+                Assert.Equal(0, at("c").Machine.ChangeStatistics!.Bytes);
+                stop.Cancel();
+                await loops[0];
+                await loops[1];
+
+                static async Task<string> NextTransactionAsync(IAsyncEnumerator<RowChange> stream)
+                {
+                    var changes = new List<RowChange>();
+                    while (changes is not [.., { Kind: RowChangeKind.Commit }] && await stream.MoveNextAsync())
+                    {
+                        changes.Add(stream.Current);
+                    }
+
+                    return ChangeTesting.Text(changes);
+                }
+            }
+        );
+
+    [Fact]
     public void A_node_that_was_down_catches_up_from_a_snapshot() =>
         Play(
             static async (world, at) =>

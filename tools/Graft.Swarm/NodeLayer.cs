@@ -23,6 +23,9 @@ internal sealed class NodeLayer(
     // Of the seeds with effects replication, runs of this many start with it and switch to it in turn.
     private const int StartsEach = 4;
 
+    // Every fifth seed with effects replication has subscribers to row changes.
+    private const int SubscribersEach = 5;
+
     // From here on, even seeds upgrade from the previous SQL rule set. Lower seeds still replay their recorded runs.
     private const ulong PreviousRulesFrom = 10_000;
 
@@ -64,6 +67,11 @@ internal sealed class NodeLayer(
 
     internal static Subject MakeDatabase(ulong seed, bool usesEffects)
     {
+        if (usesEffects && seed % SubscribersEach == 1)
+        {
+            return SqliteSubject.Make(new ChangeSubscribers());
+        }
+
         EffectsStart effects =
             !usesEffects ? EffectsStart.Never
             : seed / StartsEach % 2 == 0 ? EffectsStart.AtCreation

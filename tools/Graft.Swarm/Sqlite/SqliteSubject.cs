@@ -28,7 +28,7 @@ internal static class SqliteSubject
 
     /// <summary>Creates the subject for one simulation, with requests of all kinds.</summary>
     internal static Subject Make(bool upgradesFromPrevious = false, EffectsStart effects = EffectsStart.Never) =>
-        Make(effects, new SqliteRequests(upgradesFromPrevious).Draw, DrawQuery, SqliteRequests.Schema);
+        Make(effects, new SqliteRequests(upgradesFromPrevious).Draw, DrawQuery, [SqliteRequests.Schema]);
 
     /// <summary>Creates the subject for one simulation whose clients use interactive transactions.</summary>
     internal static Subject Make(OpenTransactions transactions, EffectsStart effects = EffectsStart.Never) =>
@@ -36,16 +36,26 @@ internal static class SqliteSubject
             effects,
             transactions.Draw,
             OpenTransactions.DrawQuery,
-            OpenTransactions.Schema,
+            [OpenTransactions.Schema],
             transactions.RunAsync,
             transactions.Judge
+        );
+
+    /// <summary>Creates the subject for one simulation whose clients subscribe to row changes.</summary>
+    internal static Subject Make(ChangeSubscribers subscribers) =>
+        Make(
+            EffectsStart.AtCreation,
+            ChangeSubscribers.Draw,
+            ChangeSubscribers.DrawQuery,
+            [ChangeSubscribers.Schema, ChangeSubscribers.TurnOn],
+            subscribers.RunAsync
         );
 
     private static Subject Make(
         EffectsStart effects,
         Func<SeededRandom, ReadOnlyMemory<byte>> draw,
         Func<SeededRandom, ReadOnlyMemory<byte>> drawQuery,
-        ReadOnlyMemory<byte> schema,
+        ReadOnlyMemory<byte>[] opening,
         Func<MultiStepClient, Task>? converse = null,
         Func<
             IReadOnlyList<(ReadOnlyMemory<byte> Command, ReadOnlyMemory<byte> Answer)>,
@@ -55,7 +65,7 @@ internal static class SqliteSubject
     ) =>
         new(Open, effects == EffectsStart.Never ? draw : new EffectsRequests(effects, draw).Draw, drawQuery)
         {
-            Opening = [effects == EffectsStart.AtCreation ? Switch(onlyIfNew: true) : Proposal(), schema],
+            Opening = [effects == EffectsStart.AtCreation ? Switch(onlyIfNew: true) : Proposal(), .. opening],
             Pages = effects == EffectsStart.Never ? null : DescribePages(effects),
             Converse = converse,
             Validate = judge,
@@ -102,12 +112,15 @@ internal static class SqliteSubject
             start == EffectsStart.AtCreation ? "effects from the first entry" : "switch to effects under load"
         );
 
-        // The first entry of a new cluster also agrees on the engine. Any other switch changes nothing that SQL sees.
+        // The first entry of a new cluster also agrees on the engine. Any other switch changes nothing that SQL sees,
+        // and neither do row changes.
         ReadOnlyMemory<byte>? Reference(ReadOnlyMemory<byte> command)
         {
             if (!SqlExecutors.IsSwitch(command))
             {
-                return command;
+                return SqlCommandCodec.PeekKind(command) == SqlCommandKind.ChangeRetention
+                    ? (ReadOnlyMemory<byte>?)null
+                    : command;
             }
 
             return start == EffectsStart.AtCreation ? Proposal() : (ReadOnlyMemory<byte>?)null;
