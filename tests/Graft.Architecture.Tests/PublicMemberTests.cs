@@ -6,10 +6,15 @@ namespace Graft.Architecture.Tests;
 /// </summary>
 public sealed class PublicMemberTests
 {
-    // The only members of an inner project that applications use: the embedded database and its replication mode.
+    // The only members of an inner project that applications use: the embedded database, its replication mode,
+    // and row changes.
     private static readonly string[] EmbeddedApi =
     [
         "Graft.Sqlite.SqliteDatabase.",
+        "Graft.Sqlite.ChangeRetention",
+        "Graft.Sqlite.ChangeStream",
+        "Graft.Sqlite.RowChange",
+        "Graft.Sqlite.SqliteStateMachine.ChangeRetention.",
         "Graft.Sqlite.ReplicationMode",
         "Graft.Sqlite.SqliteOptions.Replication.",
         "Graft.Sqlite.SqliteStateMachine.Replication.",
@@ -45,9 +50,12 @@ public sealed class PublicMemberTests
             File.ReadLines(NewOf(project))
                 .Where(static line =>
                     !line.StartsWith('#')
-                    && !EmbeddedApi.Any(prefix => line.StartsWith(prefix, StringComparison.Ordinal))
+                    && !EmbeddedApi.Any(prefix => NameIn(line).StartsWith(prefix, StringComparison.Ordinal))
                 )
         );
+
+    // Skips modifiers such as static and override.
+    private static string NameIn(string line) => line[Math.Max(0, line.IndexOf("Graft.", StringComparison.Ordinal))..];
 
     private static string NewOf(string project) =>
         Path.Combine(Repository.Root, "src", project, "PublicAPI.Unshipped.txt");

@@ -41,6 +41,8 @@ internal sealed class ChangeTable(SqliteConnection connection, ChangeRetention r
         _part.Dispose();
     }
 
+    internal static bool Is(ReadOnlySpan<byte> table) => table.SequenceEqual("_graft_change"u8);
+
     /// <summary>Reads the retention; null if row changes are off.</summary>
     internal static ChangeRetention? ReadRetention(SqliteConnection connection) =>
         ChangeRetention.FromSetting(Setting(connection, RetentionSetting));

@@ -386,7 +386,10 @@ internal sealed class WriterSession : IDisposable
         Temporary.Reload(Connection);
         objects = [.. objects, .. Temporary.Objects];
         DeferredKeys.ScanSchema(objects);
-        Costs = new SchemaCosts(objects, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
+
+        // Turning row changes on must not change the cost of schema statements and rollbacks.
+        SchemaObject[] charged = Array.FindAll(objects, static each => !ChangeTable.Is(each.Name));
+        Costs = new SchemaCosts(charged, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
         Names = new SchemaNames(Connection, objects, Costs);
         Hooks.Authorizer.ViewsOfOwn = Rules.JudgesOpenedTables ? Names.ViewsOfOwn : SchemaNames.Empty.ViewsOfOwn;
         (string Name, string Sql)[] tables =
