@@ -15,10 +15,6 @@ public sealed partial class SqliteDatabase
     /// Turns row changes on or off, or changes their retention, on all nodes at the same log position. Turning them off
     /// deletes the retained changes, and ends every stream.
     /// </summary>
-    /// <remarks>
-    /// Writes delete expired changes. An idle database deletes them only while the leader runs
-    /// <see cref="KeepAgreedAsync"/>.
-    /// </remarks>
     /// <param name="retention">The limits; null to turn row changes off.</param>
     /// <param name="options">The deadline and session.</param>
     /// <param name="cancellation">Cancels the wait. The change may still take effect.</param>
@@ -118,28 +114,4 @@ public sealed partial class SqliteDatabase
                         or RejectReason.NotLeader
                         or RejectReason.NoQuorum
                 };
-
-    // Refreshes the statistics, and deletes the expired changes that no write has deleted.
-    private async Task MaintainChangesAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            await Machine.RefreshChangeStatisticsAsync(cancellation);
-            if (Group.HasLeaderRole && Machine.HasOverdueChanges)
-            {
-                byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.ExpireChanges];
-                await Group.WriteOwnedAsync(command, default, cancellation);
-            }
-        }
-        catch (Exception exception)
-            when (exception
-                    is GraftException
-                        or SqliteException
-                        or OperationCanceledException
-                        or InvalidOperationException
-            )
-        {
-            // The node is stopping or can't read or write now. The next round tries again.
-        }
-    }
 }

@@ -146,14 +146,13 @@ public sealed partial class SqliteDatabase
     /// Runs the background loop for rolling engine upgrades. A node that was started with a different engine than the
     /// cluster uses announces that engine, and the cluster switches once all members have been started with it. Until
     /// then the node keeps using the agreed engine. A server must run this loop on every node, or a new SQLite version
-    /// never takes over. The loop also repairs inconsistent indexes, compacts the log after a <c>VACUUM</c> on a
-    /// nearly full disk, and deletes expired row changes.
+    /// never takes over. The loop also repairs inconsistent indexes, and compacts the log after a <c>VACUUM</c> on a
+    /// nearly full disk.
     /// </summary>
     /// <param name="cancellation">Stops the loop without throwing.</param>
     public async Task KeepAgreedAsync(CancellationToken cancellation)
     {
         byte[] lastProposal = [];
-        Task changes = Task.CompletedTask;
         for (int pauses = 0; !cancellation.IsCancellationRequested; pauses++)
         {
             if (
@@ -185,11 +184,6 @@ public sealed partial class SqliteDatabase
             if (Machine.TakeRepair() is { } repair)
             {
                 _ = RepairAsync(repair, cancellation);
-            }
-
-            if (changes.IsCompleted && Machine.ChangeRetention is not null)
-            {
-                changes = MaintainChangesAsync(cancellation);
             }
 
             await Machine.Time.PauseAsync(OfferInterval, cancellation);

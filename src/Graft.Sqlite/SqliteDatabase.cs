@@ -34,7 +34,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     public GraftGroup Group { get; } = group;
 
     /// <summary>Gets the group's state machine on this node.</summary>
-    public SqliteStateMachine Machine { get; } = machine;
+    public SqliteStateMachine Machine { get; } = machine.MaintainChangesIn(group);
 
     /// <summary>
     /// Gets the maximum size of a replicated request, in bytes of <see cref="SqlWire.Encode(SqlRequest)"/>. Larger

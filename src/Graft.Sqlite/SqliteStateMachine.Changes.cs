@@ -8,21 +8,46 @@ public sealed partial class SqliteStateMachine
     /// </summary>
     public ChangeRetention? ChangeRetention => _replica?.Settings?.Changes;
 
-    /// <summary>
-    /// The statistics as of the last <see cref="RefreshChangeStatisticsAsync"/>; null if row changes are off.
-    /// Thread-safe.
-    /// </summary>
+    /// <summary>The statistics, at most about a second old; null if row changes are off. Thread-safe.</summary>
     internal ChangeStatistics? ChangeStatistics => ChangeRetention is null ? null : _services.Changes.Statistics;
 
-    /// <summary>Whether, by the last statistics, the oldest change should have been deleted. Thread-safe.</summary>
-    internal bool HasOverdueChanges =>
-        ChangeRetention is { } retention
-        && ChangeStatistics?.OldestTime is { } oldest
-        && ChangeTable.IsOverdue(retention, oldest.ToUnixTimeMilliseconds(), Time.GetUtcNow().ToUnixTimeMilliseconds());
+    /// <summary>Lets this state machine send the commands that delete expired row changes on an idle database.</summary>
+    /// <returns>This state machine.</returns>
+    internal SqliteStateMachine MaintainChangesIn(GraftGroup group)
+    {
+        _services.Changes.Maintenance.Attach(() => MaintainChangesAsync(group));
+        return this;
+    }
 
-    /// <inheritdoc cref="ChangeService.RefreshStatisticsAsync"/>
-    internal ValueTask RefreshChangeStatisticsAsync(CancellationToken cancellation) =>
-        _services.Changes.RefreshStatisticsAsync(cancellation);
+    private async Task MaintainChangesAsync(GraftGroup group)
+    {
+        try
+        {
+            // The node doesn't dispose a state machine while one of its reads is running.
+            await group.AskAsync(
+                _services.Changes.RefreshStatisticsAsync,
+                TimeSpan.FromSeconds(10),
+                ReadConsistency.Local,
+                default,
+                CancellationToken.None
+            );
+            long now = Time.GetUtcNow().ToUnixTimeMilliseconds();
+            if (
+                group.HasLeaderRole
+                && ChangeRetention is { } retention
+                && ChangeStatistics?.OldestTime is { } oldest
+                && ChangeTable.IsOverdue(retention, oldest.ToUnixTimeMilliseconds(), now)
+            )
+            {
+                byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.ExpireChanges];
+                await group.WriteOwnedAsync(command, default, CancellationToken.None);
+            }
+        }
+        catch (GraftException)
+        {
+            // The node is stopping, or can't read or write now. The next round tries again.
+        }
+    }
 
     private ValueTask<byte[]> AnswerSubscriberAsync(
         ReadOnlyMemory<byte> query,

@@ -55,15 +55,15 @@ public sealed class ClusterTests
                 await WriteAsync(at("b"), "UPDATE t SET a=2");
                 Assert.Equal("Update t 1 2; Commit", await waiting);
 
-                using var stop = new CancellationTokenSource();
-                Task[] loops = [at("b").KeepAgreedAsync(stop.Token), at("c").KeepAgreedAsync(stop.Token)];
-                await Task.Delay(TimeSpan.FromSeconds(2), world.World.Time);
+                await using SqlTransaction transaction = await at("c").BeginAsync(cancellation: CancellationToken.None);
+                await transaction.ExecuteAsync(TestDatabase.Request("INSERT INTO t VALUES (3)"), CancellationToken.None);
+                await transaction.CommitAsync(cancellation: CancellationToken.None);
+                Assert.Equal("Insert t 3; Commit", await NextTransactionAsync(stream));
+
+                await Task.Delay(TimeSpan.FromSeconds(2), world.World.Time, CancellationToken.None);
                 Assert.NotEqual(0, at("c").Machine.ChangeStatistics!.Bytes);
-                await Task.Delay(TimeSpan.FromSeconds(23), world.World.Time);
+                await Task.Delay(TimeSpan.FromSeconds(23), world.World.Time, CancellationToken.None);
                 Assert.Equal(0, at("c").Machine.ChangeStatistics!.Bytes);
-                stop.Cancel();
-                await loops[0];
-                await loops[1];
 
                 static async Task<string> NextTransactionAsync(IAsyncEnumerator<RowChange> stream)
                 {

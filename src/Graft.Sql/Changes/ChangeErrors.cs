@@ -33,6 +33,15 @@ internal static class ChangeErrors
             oldest
         );
 
+    /// <summary>The error for a number that is too small to be a position.</summary>
+    internal static ChangeStreamException NotAPosition(long number, long oldest) =>
+        new(
+            ChangeStreamError.PositionUnknown,
+            $"{number} isn't a position in the stream of row changes, whose positions are not log indexes; use the "
+                + "position of a commit, or 0 for the oldest retained change",
+            oldest
+        );
+
     internal static ChangeStreamException Unknown(long position, long oldest) =>
         new(
             ChangeStreamError.PositionUnknown,

@@ -360,6 +360,7 @@ internal sealed class EffectsReplica : IReplica
     {
         ClusterEngineConfig config = _services.EngineConfig;
         config.Current = engine;
+        _services.Changes.Maintenance.SetOn(Settings?.Changes is not null);
         _canExecute = config.InForce is not { } agreed || agreed.Value == engine.Fingerprint.Value;
     }
 

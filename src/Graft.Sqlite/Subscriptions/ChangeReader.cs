@@ -6,6 +6,9 @@ internal static class ChangeReader
     // Bounds the time for which a page with few matching changes holds a reader and its version.
     private const long ScannedBytesMax = 4 << 20;
 
+    // The first position is a time in microseconds. This is one in 1973.
+    private const long PositionMin = 100_000_000_000_000;
+
     /// <exception cref="ChangeStreamException">The query is refused.</exception>
     internal static ChangePage Read(SqliteConnection connection, ChangeQuery query, ChangeFilter filter)
     {
@@ -54,6 +57,11 @@ internal static class ChangeReader
         {
             // Only the oldest row can follow a position that isn't in the table. It has records after a load.
             start = ChangeRow.ReadOldest(connection).Floor;
+            if (after is > 0 and < PositionMin)
+            {
+                throw ChangeErrors.NotAPosition(after, start.Position);
+            }
+
             if (after > start.Position)
             {
                 throw ChangeErrors.Unknown(after, start.Position);

@@ -13,6 +13,8 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
 
     internal ChangeNotifier Notifier { get; } = new();
 
+    internal ChangeMaintenance Maintenance { get; } = new(time);
+
     internal RowCopies Copies { get; } = new(time, newId);
 
     /// <summary>The statistics as of the last <see cref="RefreshStatisticsAsync"/>; null if there are none.</summary>

@@ -29,6 +29,7 @@ public sealed class ChangeStreamTests
             await From(database, 0).TextAsync(),
             StringComparison.Ordinal
         );
+        Assert.Equal(ChangeStreamError.PositionUnknown, await From(database, (long)database.Index).ErrorAsync());
         Assert.Equal(ChangeStreamError.NoSuchTable, await From(database, null, "t").ErrorAsync());
         Assert.Equal(ChangeStreamError.NoSuchTable, await From(database, null, "_graft_change").ErrorAsync());
     }
