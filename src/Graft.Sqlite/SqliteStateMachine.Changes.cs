@@ -11,7 +11,9 @@ public sealed partial class SqliteStateMachine
     /// <summary>The statistics, at most about a second old; null if row changes are off. Thread-safe.</summary>
     internal ChangeStatistics? ChangeStatistics => ChangeRetention is null ? null : _services.Changes.Statistics;
 
-    /// <summary>Lets this state machine send the commands that delete expired row changes on an idle database.</summary>
+    /// <summary>
+    /// Lets this state machine send the commands that delete expired row changes on an idle database.
+    /// </summary>
     /// <returns>This state machine.</returns>
     internal SqliteStateMachine MaintainChangesIn(GraftGroup group)
     {
@@ -43,7 +45,7 @@ public sealed partial class SqliteStateMachine
                 await group.WriteOwnedAsync(command, default, CancellationToken.None);
             }
         }
-        catch (GraftException)
+        catch (Exception failure) when (failure is GraftException or OperationCanceledException)
         {
             // The node is stopping, or can't read or write now. The next round tries again.
         }

@@ -56,7 +56,10 @@ public sealed class ClusterTests
                 Assert.Equal("Update t 1 2; Commit", await waiting);
 
                 await using SqlTransaction transaction = await at("c").BeginAsync(cancellation: CancellationToken.None);
-                await transaction.ExecuteAsync(TestDatabase.Request("INSERT INTO t VALUES (3)"), CancellationToken.None);
+                await transaction.ExecuteAsync(
+                    TestDatabase.Request("INSERT INTO t VALUES (3)"),
+                    CancellationToken.None
+                );
                 await transaction.CommitAsync(cancellation: CancellationToken.None);
                 Assert.Equal("Insert t 3; Commit", await NextTransactionAsync(stream));
 

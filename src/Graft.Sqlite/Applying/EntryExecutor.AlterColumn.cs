@@ -39,6 +39,7 @@ internal sealed partial class EntryExecutor
         _foreignKeys.BeginStatement();
         _foreignKeys.MayBeRebuilding |= _foreignKeys.IsOff;
         session.Temporary.MarkUsed();
+        session.Capture?.SuspendUntilReload(table.Name);
         session.Single.Begin();
         EntryState before = session.Hooks.State();
         (int Code, string Message)? failure;

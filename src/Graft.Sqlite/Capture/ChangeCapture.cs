@@ -89,6 +89,12 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
         }
     }
 
+    /// <summary>
+    /// Ignores the rows of a table that is being rebuilt. The next <see cref="FollowSchema"/> resets the table if its
+    /// definition has changed.
+    /// </summary>
+    internal void SuspendUntilReload(byte[] table) => _tables.Remove(table);
+
     /// <summary>Follows a reloaded schema. Tables that changed without a client's statement are reset.</summary>
     internal void FollowSchema(IReadOnlyList<SchemaObject> objects)
     {

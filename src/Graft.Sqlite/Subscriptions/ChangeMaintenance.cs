@@ -1,6 +1,8 @@
 namespace Graft.Sqlite;
 
-/// <summary>Runs background work about once a second while row changes are on, one round at a time. Thread-safe.</summary>
+/// <summary>
+/// Runs background work about once a second while row changes are on, one round at a time. Thread-safe.
+/// </summary>
 /// <param name="time">The clock.</param>
 internal sealed class ChangeMaintenance(TimeProvider time) : IDisposable
 {

@@ -48,6 +48,26 @@ public sealed class ChangeStreamTests
     }
 
     [Fact]
+    public async Task A_rebuilt_table_is_reset_and_temporary_tables_have_no_changes()
+    {
+        await using TestDatabase database = await OpenAsync();
+        await database.WriteAsync("INSERT INTO t VALUES (1), (NULL)");
+        await using ChangeSubscription all = await database.SubscribeAsync();
+
+        Assert.NotNull((await database.ExecuteAsync("ALTER TABLE t ALTER COLUMN a TO a NOT NULL")).FirstFailure);
+        await database.WriteAsync("DELETE FROM t WHERE a IS NULL");
+        await database.WriteAsync("ALTER TABLE t ALTER COLUMN a TO a TEXT; UPDATE t SET a=2");
+        await database.WriteAsync(
+            "CREATE TEMP TABLE u(x, y); INSERT INTO u VALUES (3, 4); INSERT INTO main.u SELECT y FROM u"
+        );
+
+        Assert.Equal(
+            "Delete t NULL; Commit; Reset t; Update t '1' '2'; Commit; Insert u 4; Commit",
+            await all.TextAsync()
+        );
+    }
+
+    [Fact]
     public async Task The_size_limit_bounds_the_file_and_expires_a_slow_subscriber()
     {
         await using TestDatabase database = await OpenAsync(ChangeTesting.Smallest);
