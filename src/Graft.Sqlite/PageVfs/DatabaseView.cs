@@ -18,6 +18,7 @@ internal sealed class DatabaseView : IManagedFile
 
     // Page 1 with the view's change counter. Each transaction reads the counter, which must not cost a disk read.
     private readonly byte[] _firstPage = new byte[PageSize];
+    private readonly ReadAhead _readAhead = new();
     private bool _hasFirstPage;
     private IPageSource? _source;
     private IPageFile? _file;
@@ -57,6 +58,7 @@ internal sealed class DatabaseView : IManagedFile
             (_version, _changeCounter, _hasFirstPage) = (version, unchecked(_changeCounter + 1), false);
         }
 
+        _readAhead.Reset();
         (_source, _file, Length) = (source, file, (long)source.PageCount * PageSize);
     }
 
@@ -148,14 +150,27 @@ internal sealed class DatabaseView : IManagedFile
         }
         else if (start == 0 && bytes.Length == PageSize)
         {
-            source.Read(page, bytes);
+            ReadPage(source, page, bytes);
         }
         else
         {
             // SQLite may read part of an overflow page, bypassing its cache (accessPayload in btree.c).
             Span<byte> whole = stackalloc byte[PageSize];
-            source.Read(page, whole);
+            ReadPage(source, page, whole);
             whole.Slice(start, bytes.Length).CopyTo(bytes);
+        }
+    }
+
+    // Only a committed version is immutable, and can therefore be buffered.
+    private void ReadPage(IPageSource source, uint page, Span<byte> bytes)
+    {
+        if (source is FileVersion committed)
+        {
+            _readAhead.Read(committed, page, bytes);
+        }
+        else
+        {
+            source.Read(page, bytes);
         }
     }
 
