@@ -56,7 +56,6 @@ internal sealed class OpenGeneration : ITransactionSource
             )
             {
                 Times = Factory.Times,
-                TemporaryNames = Factory.TemporaryNames,
                 Pin = pin,
             };
         }

@@ -93,7 +93,7 @@ internal sealed class Reader : IDisposable
     internal ReaderPin? Pin { get; init; }
 
     /// <summary>The node's recent temporary names; null under statement replication.</summary>
-    internal RecentTemporaryNames? TemporaryNames { get; init; }
+    internal RecentTemporaryNames? TemporaryNames => Pin?.Pages.Factory.TemporaryNames;
 
     internal StatementGate Gate { get; }
 
