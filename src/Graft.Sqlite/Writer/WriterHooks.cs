@@ -71,9 +71,6 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// <summary>The observer of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; set; }
 
-    /// <inheritdoc cref="TemporarySchema.RebuiltTable"/>
-    internal string? RebuiltTable => Authorizer.Temporary.RebuiltTable;
-
     // A rebuild that keeps all rowids doesn't affect the identity of any row.
     private IWriterObserver? RowObserver => Authorizer.Temporary.RebuildKeepsRowIds ? null : Observer;
 
