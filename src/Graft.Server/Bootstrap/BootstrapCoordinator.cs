@@ -260,7 +260,9 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
                 ProbeTimeout,
                 cancellation
             );
-            return isWaiting
+
+            // After any other status, such as Overloaded, the peer's release is still unknown.
+            return isWaiting && (check.Status is ReplyStatus.Done or CallStatus.Failed)
                 ? new PeerProbeResult(address) { Waiting = waiting, IsOlder = check.Status == CallStatus.Failed }
                 : new PeerProbeResult(address)
                 {

@@ -156,6 +156,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             WaitForAccounts = accounts.WaitAsync,
             WithSender = machine.WithSender,
             HasAgreed = () => machine.HasAgreed,
+            SetMixedClusterSize = size => machine.MixedClusterSize = size,
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,
@@ -173,7 +174,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             throw;
         }
 
-        (server._database, machine.MixedClusterSize) = (database, server._bootstrap?.MixedClusterSize ?? 0);
+        server._database = database;
         try
         {
             await server.AgreeAsync(cancellation);
@@ -332,6 +333,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         first?.End();
+        seams.SetMixedClusterSize(_bootstrap?.MixedClusterSize ?? 0);
         _archive?.Begin(_node, seams.ChangesLibrary, seams.FindDamage);
 
         // By now this process has exclusive use of the directory.
