@@ -199,7 +199,7 @@ public sealed class ShellTests
         );
         Assert.StartsWith(
             "box; valid values: box table",
-            DotCommands.Set(settings, [".mode", "wide"]),
+            DotCommands.Set(settings, [".mode"]),
             StringComparison.Ordinal
         );
         Assert.Equal(
@@ -207,6 +207,7 @@ public sealed class ShellTests
             Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".tabels"])).Failure.Facts
         );
         Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".headers", "maybe"]));
+        Assert.Throws<FailureException>(() => DotCommands.Set(settings, [".mode", "html"]));
         Assert.Equal("off; valid values: on off\n", DotCommands.Set(settings, [".headers"]));
         Assert.Equal("", DotCommands.Set(settings, [".params", ":id=7"]));
         Assert.Equal(":id = 7\n", DotCommands.Set(settings, [".params"]));

@@ -120,11 +120,14 @@ internal static class DotCommands
             .Order(StringComparer.Ordinal),
     ];
 
+    private static IEnumerable<string> ChoicesOfMode =>
+        Enum.GetNames<ShellMode>().Select(static name => name.ToLowerInvariant());
+
     /// <summary>Returns the completions for a command's argument.</summary>
     internal static IEnumerable<string> ChoicesOf(string command, ShellNames names) =>
         command switch
         {
-            ".mode" => Enum.GetNames<ShellMode>().Select(static name => name.ToLowerInvariant()),
+            ".mode" => ChoicesOfMode,
             ".consistency" => ["linearizable", "lease", "stale"],
             ".tables" or ".schema" or ".indexes" or ".dump" => names.Tables.Keys,
             _ => Switches.ContainsKey(command) ? ["on", "off"] : [],
@@ -205,8 +208,10 @@ internal static class DotCommands
                     );
                 return "";
             case ".mode":
-                return $"{settings.Mode.ToString().ToLowerInvariant()}; valid values: "
-                    + $"{string.Join(' ', Enum.GetNames<ShellMode>().Select(name => name.ToLowerInvariant()))}\n";
+                string modes = string.Join(' ', ChoicesOfMode);
+                return value.Length == 0
+                    ? $"{settings.Mode.ToString().ToLowerInvariant()}; valid values: {modes}\n"
+                    : throw Failure.Usage($".mode: expected one of {modes}, found '{value}'");
             case ".nullvalue":
                 settings.NullText = value;
                 return "";

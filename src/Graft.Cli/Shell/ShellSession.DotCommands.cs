@@ -9,7 +9,11 @@ internal sealed partial class ShellSession
 {
     private async Task CommandAsync(string line, CancellationToken cancellation)
     {
-        string[] words = WordsOf(line.TrimEnd(';'));
+        // A trailing semicolon is a habit from SQL, except as the argument of .separator.
+        string[] words =
+            WordsOf(line) is [var command, ";"] && command.StartsWith(".sep", StringComparison.Ordinal)
+                ? [command, ";"]
+                : WordsOf(line.TrimEnd(';'));
         string rest = line[words[0].Length..].Trim();
         words = SqliteCommands.Translate(words, settings);
         if (words.Length == 0)

@@ -9,6 +9,9 @@ namespace Graft.Server;
 /// <content>Loads SQL scripts.</content>
 internal sealed partial class DataApi
 {
+    // The first statement of an export of Cloudflare D1, which may fill a table before it creates the referenced one.
+    private static ReadOnlySpan<byte> D1Head => "PRAGMA defer_foreign_keys=TRUE;"u8;
+
     /// <summary>Executes a SQL script atomically.</summary>
     internal async Task LoadTextAsync(RequestContext exchange)
     {
@@ -35,7 +38,8 @@ internal sealed partial class DataApi
         await RespondToLoadAsync(
             exchange,
             await database.ExecuteAsync(request, WriteOptionsOf(exchange), exchange.Aborted),
-            request.Statements
+            request.Statements,
+            body.Span.StartsWith(D1Head)
         );
     }
 
@@ -85,7 +89,7 @@ internal sealed partial class DataApi
             progress,
             exchange.Aborted
         );
-        await RespondToLoadAsync(exchange, written, Loaded);
+        await RespondToLoadAsync(exchange, written, Loaded, head.AsSpan().StartsWith(D1Head));
 
         static void ThrowIfTooLong(long bytes)
         {
@@ -139,7 +143,12 @@ internal sealed partial class DataApi
 
     // A script with an error loads nothing, so return an error status. Shell scripts check the status (curl -f) and
     // would otherwise continue with an empty database.
-    private Task RespondToLoadAsync(RequestContext exchange, SqlWritten written, IReadOnlyList<SqlStatement> statements)
+    private Task RespondToLoadAsync(
+        RequestContext exchange,
+        SqlWritten written,
+        IReadOnlyList<SqlStatement> statements,
+        bool isOfD1
+    )
     {
         exchange.Response.StatusCode = written.Answer.FirstFailure is null
             ? StatusCodes.Status200OK
@@ -154,7 +163,7 @@ internal sealed partial class DataApi
             exchange,
             reported with
             {
-                Answer = WithRestoreHint(reported.Answer),
+                Answer = WithRestoreHint(reported.Answer, isOfD1),
             },
             statements,
             isAllOrNothing: true
@@ -162,25 +171,27 @@ internal sealed partial class DataApi
     }
 
     // A load of SQL is an ordinary write, which must not leave orphaned rows. A database file may contain them.
-    private static SqlAnswer WithRestoreHint(SqlAnswer answer)
+    private static SqlAnswer WithRestoreHint(SqlAnswer answer, bool isOfD1)
     {
-        return answer.FirstFailure?.Code != ResultCode.ConstraintForeignKey
+        string? hint = answer.FirstFailure?.Code switch
+        {
+            ResultCode.ConstraintForeignKey => "To keep orphaned rows, replace the whole database with the dump",
+            ResultCode.Error when isOfD1 =>
+                "For an export of Cloudflare D1, use graft import FILE, or replace the whole database",
+            _ => null,
+        };
+        return hint is null
             ? answer
             : answer with
             {
-                Results =
-                [
-                    .. answer.Results.Select(static each => each is SqlFailure failure ? Hinted(failure) : each),
-                ],
+                Results = [.. answer.Results.Select(each => each is SqlFailure failure ? Hinted(failure) : each)],
                 Refusal = answer.Refusal is { } refusal ? Hinted(refusal) : null,
             };
 
-        static SqlFailure Hinted(SqlFailure failure) =>
+        SqlFailure Hinted(SqlFailure failure) =>
             failure with
             {
-                Message =
-                    $"{failure.Message.TrimEnd('.')}. To keep orphaned rows, replace the whole database with the dump: "
-                    + "graft restore FILE",
+                Message = $"{failure.Message.TrimEnd('.')}. {hint}: graft restore FILE",
             };
     }
 

@@ -71,8 +71,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
                 StepOutcome outcome in HranaBatch.RunAsync(connection, steps, () => writer.IsFull, exchange.Aborted)
             )
             {
-                // The last step is the added ROLLBACK.
-                if (++step < steps.Length)
+                if (!ReferenceEquals(steps[step++].Statement, Rollback))
                 {
                     writer.WriteStatement(outcome);
                     SetStatus(exchange.Response, outcome.Error, isFirst: step == 1);
@@ -104,14 +103,16 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         }
     }
 
-    // Each statement runs only if the previous one succeeded. The final ROLLBACK completes the pattern of a
+    // Each statement runs only if the previous one succeeded. A final ROLLBACK completes the pattern of a
     // KnownTransaction, so BEGIN, statements, COMMIT runs as one request and can't conflict with other transactions.
     private static HranaStep[] Plan(IReadOnlyList<HranaStatement> statements)
     {
         bool isOpen = false;
+        bool endsWithCommit = false;
         foreach (HranaStatement statement in statements)
         {
             StatementBinder.Bind(statement, out StatementScan scan);
+            endsWithCommit = scan.Words is ["COMMIT" or "END", ..];
             isOpen = scan.Words switch
             {
                 ["BEGIN", ..] => true,
@@ -122,15 +123,20 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
             };
         }
 
-        return isOpen
-            ? throw Unfinished("a transaction must end in the request that begins it")
-            :
-            [
-                .. statements.Select(
-                    static (statement, at) => new HranaStep(at == 0 ? null : new HranaCondition.Ok(at - 1), statement)
-                ),
-                new HranaStep(new HranaCondition.Not(new HranaCondition.Ok(statements.Count - 1)), Rollback),
-            ];
+        if (isOpen)
+        {
+            throw Unfinished("a transaction must end in the request that begins it");
+        }
+
+        HranaStep[] steps =
+        [
+            .. statements.Select(
+                static (statement, at) => new HranaStep(at == 0 ? null : new HranaCondition.Ok(at - 1), statement)
+            ),
+        ];
+        return endsWithCommit
+            ? [.. steps, new HranaStep(new HranaCondition.Not(new HranaCondition.Ok(steps.Length - 1)), Rollback)]
+            : steps;
 
         static HranaException Unfinished(string rule) =>
             new("TRANSACTION_OPEN", $"{rule}; no statement was run. For interactive transactions, use /v2/pipeline");

@@ -45,6 +45,24 @@ test('Rows are imported into a new table, or into an existing table with the sam
   assert.throws(() => storeSheet(readSheet('color\nred\n'), 'sale', table), /has no writable column named color/);
 });
 
+test('Numbers stay numbers despite markers, and a note names the cell that keeps a column as text', () => {
+  const sheet = readSheet(
+    'rate,sum,id,pi,land\n1.5e-3,"1,234.50",9007199254740993,3.14159265358979323846,NA\nN/A,7,0.5,1,DE\n',
+  );
+
+  assert.deepEqual(
+    sheet.columns.map(column => column.type),
+    ['REAL', 'REAL', 'TEXT', 'TEXT', 'TEXT'],
+  );
+  assert.deepEqual(storeSheet(sheet, 't')[1].parameters, [
+    '[[1.5e-3,1234.50,"9007199254740993","3.14159265358979323846","NA"],[null,7,"0.5","1","DE"]]',
+  ]);
+  assert.deepEqual(
+    sheet.notes.map(note => /“(.*)” in row (\d)/.exec(note).slice(1).join()),
+    ['N/A,2', '9007199254740993,1', '3.14159265358979323846,1'],
+  );
+});
+
 test('A row with more fields than the header is rejected with its row number', () => {
   assert.throws(() => readSheet('a,b\n1,2\n1,2,3\n'), /Row 2 has 3 fields, but the header has only 2/);
   assert.throws(() => readSheet('a,b\n'), /at least one row/);

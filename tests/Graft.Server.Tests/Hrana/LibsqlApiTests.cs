@@ -58,6 +58,21 @@ public sealed class LibsqlApiTests
     }
 
     [Fact]
+    public async Task A_temporary_table_lasts_for_the_request()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.Replication = Sqlite.ReplicationMode.Effects
+        );
+
+        await server.Client.PostAsync(
+            "/",
+            """{"statements":["CREATE TEMP TABLE p AS SELECT 7 a","CREATE TABLE t AS SELECT a FROM p"]}"""
+        );
+
+        Assert.Contains("[[1]]", await server.Client.PostAsync("/", Count), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_invalid_request_runs_no_statement()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
@@ -96,6 +111,21 @@ public sealed class LibsqlApiTests
         Assert.Matches("(?s)^200 PRAGMA foreign_keys=OFF;.*'kept'.*COMMIT;", dump);
         Assert.Equal("200", (await server.Client.GetAsync("/health")).Trim());
         Assert.Matches(@"^200 graft \d+\.\d+\.\d+ \(SQLite\)", await server.Client.GetAsync("/version"));
+    }
+
+    [Fact]
+    public async Task A_load_of_a_D1_export_that_fails_names_the_commands_that_accept_it()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+
+        string answer = await server.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/load",
+            "PRAGMA defer_foreign_keys=TRUE;\nCREATE TABLE b(a REFERENCES a(id));\nINSERT INTO b VALUES(1);",
+            "text/plain"
+        );
+
+        Assert.Matches("^400 .*no such table.*Cloudflare D1, use graft import", answer);
     }
 
     [Fact]

@@ -8,8 +8,8 @@ import { quoteName } from './keywords.js';
  * @typedef {import('./rows.js').Table} Table
  * @typedef {import('./rows.js').Change} Change
  * @typedef {{ name: string, type: 'INTEGER' | 'REAL' | 'TEXT' }} Column
- * @typedef {{ columns: Column[], rows: (string | null)[][], hasCommas: boolean }} Sheet
- * `hasCommas`: the decimal separator is a comma.
+ * @typedef {{ columns: Column[], rows: (string | null)[][], hasCommas: boolean, notes: string[] }} Sheet
+ * `hasCommas`: the decimal separator is a comma. `notes`: which cells become NULL, or keep a column from being numeric.
  */
 
 /** @param {Uint8Array} bytes Usually UTF-8, but older applications write other encodings. */
@@ -39,14 +39,17 @@ export function readSheet(text) {
   }
 
   const hasCommas = separator === ';';
-  const columns = unique(names.map((name, i) => name?.trim() || `column_${i + 1}`)).map((name, i) => ({
-    name,
-    type: typeOf(
+  /** @type {string[]} */
+  const notes = [];
+  const columns = unique(names.map((name, i) => name?.trim() || `column_${i + 1}`)).map((name, i) => {
+    const { type, note } = typeOf(
       rows.map(row => row[i] ?? null),
       hasCommas,
-    ),
-  }));
-  return { columns, rows, hasCommas };
+    );
+    note && notes.push(`Column ${name} ${note}.`);
+    return { name, type };
+  });
+  return { columns, rows, hasCommas, notes };
 }
 
 /** @param {string} text The separator is the most frequent candidate in the first line, outside quotes. */
@@ -86,17 +89,46 @@ function fieldsOf(text, separator) {
   return rows;
 }
 
-/** @param {(string | null)[]} fields @param {boolean} hasCommas @returns {Column['type']} */
+/** The common markers for a missing number, as in graft import. */
+const missing = /^\s*(#?N\/A|NA|N\.A\.|<NA>|NaN|NULL|\\N|None|#[A-Z/0]+[!?]|[-–—.…*?:]+)\s*$/i;
+
+/**
+ * Returns a field as a JSON number, or null if it is something else. A number with a leading zero is a code, such as a
+ * postal code, and so is one that would be rounded. Thousands separators count only in front of decimals.
+ * @param {string} field @param {boolean} hasCommas
+ */
+function numberOf(field, hasCommas) {
+  const swapped = hasCommas ? field.replace(/[.,]/g, mark => (mark === '.' ? ',' : '.')) : field;
+  const text = /^-?[1-9]\d{0,2}(,\d{3})+\.\d+$/.test(swapped) ? swapped.replaceAll(',', '') : swapped;
+  if (/^-?(0|[1-9]\d{0,17})$/.test(text)) {
+    return text;
+  }
+
+  const digits = text.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '');
+  const stored = () => Number(text).toExponential(Math.max(digits.length - 1, 0));
+  const isExact = () => stored().replace(/e.*|\D/g, '') === (digits || '0');
+  return /^-?(0|[1-9]\d*)(\.\d+(e[-+]?\d+)?|e[-+]\d+)$/i.test(text) && digits.length <= 100 && isExact() ? text : null;
+}
+
+/** @param {(string | null)[]} fields @param {boolean} hasCommas @returns {{ type: Column['type'], note?: string }} */
 function typeOf(fields, hasCommas) {
+  const cell = (/** @type {string} */ field) => `“${field.slice(0, 40)}” in row ${fields.indexOf(field) + 1}`;
   const texts = fields.filter(field => field !== null);
-  // A number with a leading zero is a code, such as a postal code, and stays text.
-  return texts.length === 0
-    ? 'TEXT'
-    : texts.every(text => /^-?(0|[1-9]\d{0,17})$/.test(text))
-      ? 'INTEGER'
-      : texts.every(text => (hasCommas ? /^-?(0|[1-9]\d{0,17})(,\d+)?$/ : /^-?(0|[1-9]\d{0,17})(\.\d+)?$/).test(text))
-        ? 'REAL'
-        : 'TEXT';
+  const values = texts.filter(text => !missing.test(text));
+  const numbers = values.map(text => numberOf(text, hasCommas));
+  const isInteger = (/** @type {string | null} */ number) => /^-?\d+$/.test(number ?? '');
+  const type = numbers.every(isInteger) ? 'INTEGER' : 'REAL';
+  const isRounded = (/** @type {string | null} */ number) =>
+    type === 'REAL' && isInteger(number) && !Number.isSafeInteger(Number(number));
+  const others = values.filter((_, i) => numbers[i] === null || isRounded(numbers[i]));
+  if (values.length === 0 || others.length > 0) {
+    const isNearly = 2 * others.length <= values.length || others.every(text => /^-?\d[\d.,]*$/.test(text));
+    const note = isNearly && others[0] ? `is text because of ${cell(others[0])}; graft import has more options` : '';
+    return { type: 'TEXT', note };
+  }
+
+  const marker = texts.find(text => missing.test(text));
+  return { type, note: marker && `is numeric, so ${cell(marker)} and similar cells are imported as NULL` };
 }
 
 /**
@@ -114,7 +146,7 @@ export function storeSheet({ columns, rows, hasCommas }, name, table) {
     return same ? { name: same.name, type: /CHAR|CLOB|TEXT/i.test(same.type) ? 'TEXT' : column.type } : column;
   });
   const valueOf = (/** @type {string | null} */ field, /** @type {string} */ type) =>
-    field === null ? 'null' : type === 'TEXT' ? JSON.stringify(field) : hasCommas ? field.replace(',', '.') : field;
+    field === null ? 'null' : type === 'TEXT' ? JSON.stringify(field) : (numberOf(field, hasCommas) ?? 'null');
   const json = `[${rows.map(row => `[${targets.map(({ type }, i) => valueOf(row[i] ?? null, type)).join()}]`).join()}]`;
   const change = (/** @type {string} */ sql, /** @type {string[]} */ parameters = []) => ({
     sql,

@@ -83,6 +83,7 @@ export async function importFile(tables) {
             : 'A new table will be created with these columns: ',
           !target() && state.sheet.columns.map(({ name, type }) => `${name} (${type.toLowerCase()})`).join(', '),
         ),
+        ...state.sheet.notes.map(note => h('p', note)),
       ],
     ],
     act: async signal => {
