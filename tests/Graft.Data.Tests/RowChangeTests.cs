@@ -16,28 +16,36 @@ public sealed class RowChangeTests
             );
             await WriteAsync(SqlWire.Encode(new SqlRequest([new SqlStatement("CREATE TABLE t(a)")])));
             await WriteAsync(SqlWire.EncodeChangeRetention(ChangeRetention.Default));
-            ValueTask<long[]> received = source
+            await using IAsyncEnumerator<long> received = source
                 .ReadChangesAsync(options, CancellationToken.None)
                 .Where(static change => change.Kind == RowChangeKind.Insert)
                 .Select(static change => change.After![0].Integer)
-                .Take(8)
-                .ToArrayAsync(CancellationToken.None);
+                .GetAsyncEnumerator(CancellationToken.None);
 
-            int next = 1;
-            foreach (string lost in (string[])["a", "b", "c", "abc"])
+            List<long> values = [];
+            foreach (string lost in (string[])["", "a", "b", "c", "abc"])
             {
-                await world.DelayAsync(30_000);
+                Task<bool> waiting = received.MoveNextAsync().AsTask();
+                await world.DelayAsync(50);
                 Array.ForEach([.. lost], node => world.Silence($"{node}"));
                 await WriteAsync(
-                    SqlWire.Encode(new SqlRequest([new SqlStatement($"INSERT INTO t VALUES ({next++}), ({next++})")]))
+                    SqlWire.Encode(new SqlRequest([new SqlStatement($"INSERT INTO t VALUES ({values.Count})")]))
                 );
-                await world.DelayAsync(60_000);
-                Assert.False(received.IsCompleted);
+                if (lost == "abc")
+                {
+                    // The full tier outlasts the timeout of a call.
+                    await world.DelayAsync(Testing.TestTier.Size(500, 25_000));
+                    Assert.False(waiting.IsCompleted);
+                    world.Heal();
+                }
+
+                Assert.True(await waiting);
+                values.Add(received.Current);
                 world.Heal();
             }
 
             Assert.Equal(ChangeStreamError.Disabled, off.Error);
-            Assert.Equal([1, 2, 3, 4, 5, 6, 7, 8], await received);
+            Assert.Equal([0, 1, 2, 3, 4], values);
 
             async Task WriteAsync(byte[] command) =>
                 Assert.Null(

@@ -21,8 +21,12 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
         "docs/operations/quorum-loss.md",
     ];
 
-    // These pages start and stop many nodes, so only ./test --all runs them.
-    private static readonly string[] LongPages = ["docs/tutorials/operate-a-cluster.md"];
+    // These pages start and stop many nodes, or wait for timeouts, so only ./test --all runs them.
+    private static readonly string[] LongPages =
+    [
+        "docs/tutorials/operate-a-cluster.md",
+        "docs/tutorials/row-changes.md",
+    ];
 
     public static TheoryData<string> Pages =>
         [

@@ -30,7 +30,7 @@ internal static class RowChangeText
     internal static string Json(RowChange change) => JsonText.OfKind("RowChange", json =>
         {
             json.WriteString("op", RowChangeNames.Of(change.Kind));
-            Write(json, "position", change.Position > 0 ? change.Position : null);
+            json.WriteNumber("position", change.Position);
             Write(json, "table", change.Table);
             Write(json, "objectType", change.ObjectType);
             Write(json, "sql", change.Sql);

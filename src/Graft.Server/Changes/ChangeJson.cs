@@ -13,14 +13,8 @@ internal static class ChangeJson
     {
         json.BeginObject();
         WriteText(json, "op", RowChangeNames.Of(change.Kind));
-
-        // The position of a copy is known only at its commit.
-        if (change.Position > 0)
-        {
-            json.Name("position");
-            json.Number(change.Position);
-        }
-
+        json.Name("position");
+        json.Number(change.Position);
         WriteText(json, "table", change.Table);
         WriteText(json, "object_type", change.ObjectType);
         WriteText(json, "sql", change.Sql);
