@@ -74,12 +74,12 @@ internal sealed class ChangesApi(
         try
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted, stopping);
-            ChangeFailure? failure = await StreamAsync(exchange, options, lastEvent?.Count ?? 0, either.Token);
+            ChangeFailure? failure = await StreamAsync(exchange, options, lastEvent, either.Token);
 
             // A browser can't read the error and start over, so a subscriber that accepts copies gets a new one.
             if (failure is { Status: StatusCodes.Status410Gone } && lastEvent is not null && options.IncludeRows)
             {
-                failure = await StreamAsync(exchange, options with { From = null }, 0, either.Token);
+                failure = await StreamAsync(exchange, options with { From = null }, lastEvent: null, either.Token);
             }
 
             await (failure is null ? Task.CompletedTask : RefuseAsync(exchange, failure));
@@ -137,7 +137,7 @@ internal sealed class ChangesApi(
     private async Task<ChangeFailure?> StreamAsync(
         RequestContext exchange,
         ChangeStreamOptions options,
-        long skipped,
+        ChangeEventId? lastEvent,
         CancellationToken cancellation
     )
     {
@@ -145,6 +145,13 @@ internal sealed class ChangesApi(
         IReadOnlyList<RowChange> first;
         try
         {
+            if (lastEvent is { Count: > 0, Transaction: var interrupted })
+            {
+                // The client has received changes of this transaction, which a recovery may have removed since.
+                await using ChangeSubscription check = database.Subscribe(options with { From = interrupted });
+                await check.NextAsync(TimeSpan.Zero, cancellation);
+            }
+
             first = await subscription.NextAsync(TimeSpan.Zero, cancellation);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
@@ -167,7 +174,7 @@ internal sealed class ChangesApi(
             isEventStream,
             exchange.Parameters.Find("typing") == "rqlite" ? ValueEncoding.Dialect : ValueEncoding.Lossless,
             options.IncludeRows,
-            new ChangeEventId(options.From ?? 0, skipped)
+            lastEvent ?? new ChangeEventId(options.From ?? 0)
         );
         var stream = new ChangeStream(subscription, writer, exchange.Response.BodyWriter, TimeProvider.System)
         {

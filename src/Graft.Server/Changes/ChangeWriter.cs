@@ -18,6 +18,7 @@ internal sealed class ChangeWriter(bool isEventStream, ValueEncoding typing, boo
     // The position before the current transaction; zero if resuming inside that transaction wouldn't be exact.
     private long _position = start.Position;
     private long _toSkip = start.Count;
+    private long _transaction = start.Transaction;
     private long _count;
 
     /// <summary>
@@ -36,6 +37,11 @@ internal sealed class ChangeWriter(bool isEventStream, ValueEncoding typing, boo
 
     internal void Write(IBufferWriter<byte> output, RowChange change)
     {
+        if (change.Position != _transaction)
+        {
+            (_transaction, _toSkip, _count) = (change.Position, 0, 0);
+        }
+
         if (change.Kind == RowChangeKind.Commit)
         {
             (_position, _toSkip, _count) = (change.Position, 0, 0);
@@ -76,7 +82,7 @@ internal sealed class ChangeWriter(bool isEventStream, ValueEncoding typing, boo
     {
         if (isEventStream)
         {
-            var id = new ChangeEventId(_position, Math.Max(_count, _toSkip));
+            var id = new ChangeEventId(_position, Math.Max(_count, _toSkip), _transaction);
             Encoding.UTF8.GetBytes(
                 $"{(hasId && _position > 0 ? $"id: {id}\n" : "")}{(name is null ? "" : $"event: {name}\n")}data: ",
                 output

@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Net;
+using System.Text;
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
 
@@ -87,6 +89,43 @@ public sealed class ChangesApiTests
     }
 
     [Fact]
+    public async Task A_browser_does_not_resume_inside_a_transaction_of_another_history()
+    {
+        await using SqliteServer server = await StartAsync();
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
+        using Subscriber first = await Subscriber.OpenAsync(server, "table=t&from=0", Subscriber.Events);
+        await first.TakeAsync(2);
+        await ExecuteAsync(server, "INSERT INTO t VALUES (2, 2)");
+        await first.TakeAsync(1);
+        ChangeEventId id = ChangeEventId.Parse(first.LastEventId)!.Value;
+
+        using Subscriber lost = await Subscriber.OpenAsync(
+            server,
+            "table=t",
+            Subscriber.Events,
+            ("Last-Event-ID", (id with { Transaction = id.Transaction + 1 }).ToString())
+        );
+
+        Assert.Equal(HttpStatusCode.Gone, lost.Response.StatusCode);
+    }
+
+    [Fact]
+    public void A_browser_that_resumes_inside_a_transaction_receives_the_reset_of_a_load()
+    {
+        var start = new ChangeEventId(Position: 10, Count: 3, Transaction: 11);
+        var writer = new ChangeWriter(isEventStream: true, ValueEncoding.Lossless, includesRows: false, start);
+        var output = new ArrayBufferWriter<byte>();
+
+        writer.Write(output, new RowChange { Kind = RowChangeKind.Reset, Position = 50 });
+
+        Assert.StartsWith(
+            "id: 10.1.50\ndata: {\"op\":\"reset\"",
+            Encoding.UTF8.GetString(output.WrittenSpan),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
     public async Task A_browser_with_an_unusable_position_gets_a_new_copy_only_if_it_asked_for_rows()
     {
         await using SqliteServer server = await StartAsync();
@@ -95,13 +134,13 @@ public sealed class ChangesApiTests
             server,
             "table=t",
             Subscriber.Events,
-            ("Last-Event-ID", "7.2")
+            ("Last-Event-ID", "7.2.8")
         );
         using Subscriber copied = await Subscriber.OpenAsync(
             server,
             "table=t&rows",
             Subscriber.Events,
-            ("Last-Event-ID", "7.2")
+            ("Last-Event-ID", "7.2.8")
         );
 
         Assert.Equal(HttpStatusCode.Gone, refused.Response.StatusCode);
