@@ -60,6 +60,8 @@ internal sealed class ChangeDecoder
             }
             else
             {
+                // A load may interrupt a transaction in the middle of a record.
+                _fragments = kind == ChangeRecordKind.ResetAll && !isJoined ? null : _fragments;
                 changes.Add(ReadChange(part, kind, new SqlByteReader(body)));
                 _count++;
             }

@@ -22,6 +22,13 @@ internal static class ChangeErrors
                 + "subscribe again"
         );
 
+    internal static ChangeStreamException PermissionsChanged =>
+        Of(
+            ChangeStreamError.Forbidden,
+            "the user's permissions changed while a transaction was being sent; discard that transaction, and "
+                + "subscribe again from the last commit"
+        );
+
     internal static ChangeStreamException TooManyCopies(int limit) =>
         Of(ChangeStreamError.TooManyCopies, $"the node is already sending {limit} copies of rows; try again later");
 
@@ -47,6 +54,13 @@ internal static class ChangeErrors
             ChangeStreamError.PositionUnknown,
             $"position {position} isn't in this database's history: it comes from another cluster, or was lost in a "
                 + $"recovery; {StartOver}",
+            oldest
+        );
+
+    internal static ChangeStreamException InsideTransaction(long position, long oldest) =>
+        new(
+            ChangeStreamError.PositionUnknown,
+            $"position {position} lies inside a transaction; use the position of a commit",
             oldest
         );
 

@@ -26,6 +26,12 @@ internal sealed class ChangePage
 
     internal long CopyId { get; set; }
 
+    /// <summary>
+    /// Identifies the set of tables that the user's permissions selected. It is the same on all nodes, and 0 if the
+    /// query names its tables or the user may read everything.
+    /// </summary>
+    internal long Scope { get; set; }
+
     internal static byte[] Encode(ChangeStreamException refusal)
     {
         using var writer = new SqlByteWriter();
@@ -56,6 +62,7 @@ internal sealed class ChangePage
             IsCaughtUp = reader.ReadNumber("whether the page is the newest", 0, 1) == 1,
             Node = new NodeId(unchecked((ulong)reader.ReadInt64("the id of a node"))),
             CopyId = reader.ReadInt64("the id of a copy"),
+            Scope = reader.ReadInt64("the scope of a page"),
         };
         while (reader.Remaining > 0)
         {
@@ -82,6 +89,7 @@ internal sealed class ChangePage
         writer.WriteNumber(IsCaughtUp ? 1 : 0);
         writer.WriteInt64(unchecked((long)Node.Value));
         writer.WriteInt64(CopyId);
+        writer.WriteInt64(Scope);
         foreach (ChangePart part in Parts)
         {
             writer.WriteNumber(part.Position);

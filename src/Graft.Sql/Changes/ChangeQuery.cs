@@ -16,7 +16,10 @@ internal sealed record ChangeQuery(ChangeQueryKind Kind, IReadOnlyList<string> T
     /// <summary>How long to wait if there are no changes.</summary>
     internal TimeSpan Wait { get; init; }
 
-    /// <summary>Whether a missing table is an error. A running stream survives <c>DROP TABLE</c>.</summary>
+    /// <summary>
+    /// Whether this is a stream's first query, for which a missing table or a position inside a transaction is an
+    /// error. A running stream survives <c>DROP TABLE</c>.
+    /// </summary>
     internal bool ChecksTables { get; init; }
 
     /// <summary>The id in the previous page of a copy.</summary>

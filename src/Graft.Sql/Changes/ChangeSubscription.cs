@@ -15,6 +15,9 @@ internal sealed class ChangeSubscription : IAsyncDisposable
 
     // The last page of the running copy.
     private ChangePage? _copy;
+
+    // The scope of the pages that were returned; null before the first page.
+    private long? _scope;
     private bool _hasStarted;
     private bool _wasIdle;
 
@@ -70,7 +73,18 @@ internal sealed class ChangeSubscription : IAsyncDisposable
     internal async ValueTask<IReadOnlyList<RowChange>> NextAsync(TimeSpan wait, CancellationToken cancellation)
     {
         bool isCopy = _next is null && _options.IncludeRows;
+        bool beginsCopy = isCopy && _copy is null;
         ChangePage page = isCopy ? await CopyAsync(cancellation) : await ReadAsync(wait, cancellation);
+        if (beginsCopy || _scope is null)
+        {
+            _scope = page.Scope;
+        }
+        else if (!isCopy && page.Scope != _scope && !FollowPermissions(page.Scope))
+        {
+            (IsCaughtUp, _wasIdle) = (false, false);
+            return [];
+        }
+
         var changes = new List<RowChange>();
         foreach (ChangePart part in page.Parts)
         {
@@ -97,6 +111,27 @@ internal sealed class ChangeSubscription : IAsyncDisposable
     }
 
     private static bool IsReset(RowChange change) => change.Kind == RowChangeKind.Reset;
+
+    // Returns whether the page with the new scope continues the stream. One transaction must not be filtered in two
+    // ways, because a page may begin in the middle of a record.
+    private bool FollowPermissions(long scope)
+    {
+        if (_options.IncludeRows)
+        {
+            // The subscriber lacks the rows of a granted table, and would keep stale rows of a revoked one.
+            (_next, Position) = (null, null);
+            return false;
+        }
+
+        if (IsInTransaction)
+        {
+            throw ChangeErrors.PermissionsChanged;
+        }
+
+        bool isBetweenTransactions = _next == Position;
+        (_scope, _next) = (scope, Position);
+        return isBetweenTransactions;
+    }
 
     private async ValueTask<ChangePage> ReadAsync(TimeSpan wait, CancellationToken cancellation)
     {

@@ -10,6 +10,9 @@ internal sealed class ChangeBuffer(PageScratch scratch, long bytesMax) : IDispos
 {
     private const int MemoryBytes = 1 << 20;
 
+    // Stored records are written to the executor's overlay, the log and the page store.
+    private const int StoredCopies = 3;
+
     private readonly RollbackJournal _bytes = new(scratch, MemoryBytes);
     private readonly List<byte[]> _tables = [];
 
@@ -52,6 +55,16 @@ internal sealed class ChangeBuffer(PageScratch scratch, long bytesMax) : IDispos
         _bytes.Truncate(length);
         (_table, HasOverflowed) = (null, hasOverflowed);
     }
+
+    /// <summary>Abandons the records if the disk has no space to store them. Up to one page is always kept.</summary>
+    /// <remarks>
+    /// The old values of a <c>DELETE</c> would otherwise take all the space that the statement frees.
+    /// </remarks>
+    internal void AbandonUnlessItFits(DiskSpace? space) =>
+        HasOverflowed |=
+            space is not null
+            && Length > FixedSettings.PageSize
+            && (space.IsShort || (Length > MemoryBytes && !space.HasSpaceFor(StoredCopies * Length)));
 
     internal void Clear()
     {

@@ -63,9 +63,11 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
     /// <param name="id">The execution.</param>
     /// <param name="at">The entry.</param>
     /// <param name="effects">Receives the position and the changed tables.</param>
-    internal void End(ExecutionId id, in AppliedAt at, InsertedIds effects)
+    /// <param name="space">The disk's free space; null if it is not monitored.</param>
+    internal void End(ExecutionId id, in AppliedAt at, InsertedIds effects, DiskSpace? space)
     {
         _marks.Clear();
+        _buffer.AbandonUnlessItFits(space);
         if (_buffer.Length > 0 || _buffer.HasOverflowed)
         {
             effects.RecordChanges(Table.Append(_buffer, id, at), _buffer.HasOverflowed ? null : _buffer.Tables);

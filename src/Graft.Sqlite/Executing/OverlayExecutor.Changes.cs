@@ -9,7 +9,7 @@ internal sealed partial class OverlayExecutor
         {
             // No client allocates rowids in the table of changes.
             session.Hooks.OpenIds = null;
-            capture.End(id, at, _deltas.RowIds);
+            capture.End(id, at, _deltas.RowIds, Host.Space);
             session.Hooks.OpenIds = _deltas.RowIds;
         }
     }

@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+
 namespace Graft.Sqlite;
 
 /// <summary>The tables that a subscriber has asked for and may read now.</summary>
@@ -24,7 +27,12 @@ internal sealed class ChangeFilter
                 throw ChangeErrors.Forbidden(user!, denied);
             }
 
-            tables ??= rights.Tables.Keys.Where(table => rights.May(TableAccess.Read, table));
+            if (tables is null)
+            {
+                tables = [.. rights.Tables.Keys.Where(table => rights.May(TableAccess.Read, table))];
+                string names = string.Join('\0', tables.Select(NameText.Fold).Order(StringComparer.Ordinal));
+                Scope = BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(NameText.Bytes(names)));
+            }
         }
 
         _tables = tables?.Select(NameText.Bytes).ToHashSet(NameComparer.Folding);
@@ -32,6 +40,9 @@ internal sealed class ChangeFilter
 
     /// <summary>The names of the tables; null for all tables.</summary>
     internal IReadOnlyCollection<byte[]>? Tables => _tables;
+
+    /// <inheritdoc cref="ChangePage.Scope"/>
+    internal long Scope { get; }
 
     internal bool Includes(ReadOnlySpan<byte> table) =>
         _tables?.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(table) != false;

@@ -12,6 +12,9 @@ internal sealed class ChangeNotifier
 {
     private const int AllTables = 0;
 
+    // A client chooses the names, and the writer needs the lock that is held while they are added and removed.
+    private const int KeysMax = 256;
+
     private readonly Lock _gate = new();
     private readonly HashSet<ChangeWaiter> _all = [];
     private readonly Dictionary<int, HashSet<ChangeWaiter>> _byTable = [];
@@ -54,10 +57,10 @@ internal sealed class ChangeNotifier
     }
 
     /// <summary>Registers a waiter, which must later be passed to <see cref="Wake"/>.</summary>
-    /// <param name="tables">The names of the tables; null for all.</param>
+    /// <param name="tables">The names of the tables; null for all. A long list counts as all tables.</param>
     internal ChangeWaiter Register(IReadOnlyCollection<byte[]>? tables)
     {
-        int[] keys = tables is null ? [AllTables] : [.. tables.Select(static table => KeyOf(table))];
+        int[] keys = tables is { Count: <= KeysMax } ? [.. tables.Select(static table => KeyOf(table))] : [AllTables];
         lock (_gate)
         {
             var waiter = new ChangeWaiter(keys, _commits);

@@ -26,7 +26,7 @@ internal static class ChangeReader
         }
         else
         {
-            page = ReadAfter(connection, query.After, filter);
+            page = ReadAfter(connection, query.After, isStart: query.ChecksTables, filter);
         }
 
         // A subscriber that resumes must still receive the changes of a table that has been dropped since.
@@ -35,6 +35,7 @@ internal static class ChangeReader
             filter.CheckTables(connection);
         }
 
+        page.Scope = filter.Scope;
         return page;
     }
 
@@ -47,7 +48,7 @@ internal static class ChangeReader
         }
     }
 
-    private static ChangePage ReadAfter(SqliteConnection connection, long after, ChangeFilter filter)
+    private static ChangePage ReadAfter(SqliteConnection connection, long after, bool isStart, ChangeFilter filter)
     {
         using SqliteStatement rows = connection.Prepare($"{ChangeRow.Select} WHERE position>=?1 ORDER BY position");
         rows.BindInteger(1, after);
@@ -77,6 +78,11 @@ internal static class ChangeReader
             {
                 throw ChangeErrors.Expired(after, start.Position);
             }
+        }
+
+        if (isStart && start.Remaining > 0)
+        {
+            throw ChangeErrors.InsideTransaction(after, ChangeRow.ReadOldest(connection).Floor.Position);
         }
 
         ChangeRow last = start;

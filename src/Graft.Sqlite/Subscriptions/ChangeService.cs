@@ -76,17 +76,17 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
         CancellationToken cancellation
     )
     {
-        var filter = new ChangeFilter(query.Tables, user, accounts.Current);
         if (query.Wait == TimeSpan.Zero || query.Kind == ChangeQueryKind.Newest)
         {
-            return await ReadAsync(query, asker, filter, cancellation);
+            return await ReadAsync(query, asker, user, cancellation);
         }
 
+        var filter = new ChangeFilter(query.Tables, user, accounts.Current);
         ChangeWaiter waiter = Notifier.Register(filter.Tables);
         try
         {
-            ChangePage page = await ReadAsync(query, asker, filter, cancellation);
-            if (page is not { IsCaughtUp: true, Parts.Count: 0 })
+            ChangePage page = await ReadAsync(query, asker, user, cancellation);
+            if (page is not { IsCaughtUp: true, Parts.Count: 0 } || page.Scope != filter.Scope)
             {
                 return page;
             }
@@ -100,8 +100,7 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
 
             // The changes of other tables are passed over unread. They may have pushed the old position out by now.
             cancellation.ThrowIfCancellationRequested();
-            filter = new ChangeFilter(query.Tables, user, accounts.Current);
-            return await ReadAsync(query with { After = Math.Max(page.Next, unchanged) }, asker, filter, cancellation);
+            return await ReadAsync(query with { After = Math.Max(page.Next, unchanged) }, asker, user, cancellation);
         }
         finally
         {
@@ -112,14 +111,16 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
     private async ValueTask<ChangePage> ReadAsync(
         ChangeQuery query,
         QueryPrincipal asker,
-        ChangeFilter filter,
+        string? user,
         CancellationToken cancellation
     )
     {
+        // A query may wait for a reader. Permissions that were read earlier could be older than the reader's version.
         ChangePage? page = null;
         await queries.ReadInternalAsync(
             asker,
-            connection => page = ChangeReader.Read(connection, query, filter),
+            connection =>
+                page = ChangeReader.Read(connection, query, new ChangeFilter(query.Tables, user, accounts.Current)),
             cancellation
         );
         return page!;

@@ -57,6 +57,7 @@ internal sealed class RowCopy(Reader reader, string? user) : IDisposable
         ChangeRecord.Write(fragment, ChangeRecordKind.Fragment, unsent[..count]);
         _sent += count;
         var page = new ChangePage { Next = _newest.Position, Committed = isLast ? _newest.Position : 0 };
+        page.Scope = filter.Scope;
         page.Parts.Add(new ChangePart(_newest.Position, _newest.Time, isLast, fragment.TakeArray()));
         return page;
     }

@@ -83,6 +83,24 @@ public sealed class ChangeOracleTests
             + " | INSERT INTO p VALUES (1), (2); INSERT INTO c VALUES (1), (2) | VACUUM"
             + " | UPDATE p SET id=3 WHERE id=2; DELETE FROM p WHERE id=1 | VACUUM | DROP TABLE f; DROP TABLE p"
     )]
+    // A vector index that rejects a row, and a table that is replaced in a savepoint.
+    [InlineData(
+        0,
+        "CREATE TABLE e(v F32_BLOB(2)); CREATE INDEX i ON e(libsql_vector_idx(v))"
+            + " | INSERT INTO e VALUES (vector32('[1,2]')), (vector32('[3,4]'))"
+            + " | BEGIN; DELETE FROM e WHERE rowid=1; INSERT INTO e VALUES (vector32('[5,6]')), (vector32('[7]'));"
+            + " COMMIT | BEGIN; SAVEPOINT s; DROP TABLE e; CREATE TABLE e(x, y); INSERT INTO e VALUES (1, 2);"
+            + " ROLLBACK TO s; UPDATE e SET v=vector32('[8,9]'); COMMIT"
+    )]
+    // Temporary objects that hide or write to main tables.
+    [InlineData(
+        0,
+        "CREATE TABLE t(a); CREATE TABLE log(a); INSERT INTO t VALUES (1)"
+            + " | CREATE TEMP TABLE t(x PRIMARY KEY, y) WITHOUT ROWID;"
+            + " CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO log VALUES (new.y); END;"
+            + " INSERT INTO t VALUES (2, 3); ALTER TABLE t ADD z;; ALTER TABLE main.t ADD b DEFAULT 4;"
+            + " UPDATE main.t SET a=5; CREATE TABLE c AS SELECT * FROM t; DROP TABLE t | DELETE FROM t"
+    )]
     // Transactions of several parts and pages, one that spills to disk and is rolled back in part, and large values.
     [InlineData(
         0,
