@@ -53,6 +53,8 @@ public sealed class ImportNumberTests : IDisposable
     [InlineData(',', "1.234|2.345", "REAL 1.234|2.345", "")]
     [InlineData(';', "820.150,00|1.300.000,00|15,50", "REAL 820150.00|1300000.00|15.50", "820.150,00 is stored")]
     [InlineData(';', "1.234|12", "NUMERIC 1.234|12", "is read as 1.234; use --decimal comma")]
+    [InlineData(';', "2,5|1.234", "NUMERIC 2.5|1234", "'1.234' on line 3 is read as 1234; use --decimal point")]
+    [InlineData(';', "2.5|1,234", "NUMERIC 2.5|1234", "'1,234' on line 3 is read as 1234; use --decimal comma")]
     [InlineData(';', "192.168.100.200", "TEXT 192.168.100.200", "would change")]
     [InlineData(';', "01.02.2026|1.2.3", "TEXT 01.02.2026|1.2.3", "")]
     public void A_column_is_numeric_or_the_note_names_the_cell(char separator, string cells, string stored, string note)
@@ -71,6 +73,7 @@ public sealed class ImportNumberTests : IDisposable
 
         Assert.Equal("INTEGER 1234", Import(Csv(',', "1,234"), new() { HasDecimalComma = false }).Stored);
         Assert.Equal("REAL 1.234", Import(Csv(',', "1,234"), new() { HasDecimalComma = true }).Stored);
+        Assert.Equal("REAL 3,5|1.234", Import(Csv(';', "3,5|1.234"), new() { HasDecimalComma = false }, "REAL").Stored);
         Assert.Equal("INTEGER 1|NULL", Import(Csv(',', "1|tbd"), new() { Nulls = ["tbd"] }).Stored);
         Assert.Equal("REAL 3.141592653589793", Import(pi, new() { AllowsRounding = true }).Stored);
         Assert.Equal("REAL 3.141592653589793", Import(pi, type: "REAL").Stored);
@@ -88,6 +91,7 @@ public sealed class ImportNumberTests : IDisposable
     }
 
     [Theory]
+    [InlineData("3,5|1.234|2.345", "REAL", "line 3: 1.234 in column a is ambiguous")]
     [InlineData("1,234", "REAL", "line 2: 1,234 in column a is ambiguous")]
     [InlineData("0.12345678901234567890|12345678901234567890", "REAL", "line 3: 12345678901234567890 would be rounded")]
     [InlineData("12345678901234567890", "INTEGER", "line 2: 12345678901234567890 would be rounded")]

@@ -135,7 +135,12 @@ internal sealed class ColumnGuess
         {
             // In other files, 1,5 may be a list, and 1.234.567 a version.
             _usesComma = _withComma.Others < _withPoint.Others;
+
+            // One mistyped cell, such as 3,5 next to 1.234, would multiply the others by a thousand.
+            bool dropsSeparator = Stats is { Thousands: not null, HasBothSeparators: false };
+            _usesComma = dropsSeparator ? specified ?? _usesComma : _usesComma;
             NeedsDecimalFlag = _usesComma && specified != true && !hasSemicolons && !_withComma.HasBothSeparators;
+            IsAmbiguous = dropsSeparator && specified is null && (NeedsDecimalFlag || hasSemicolons);
         }
         else if (_withPoint.Separated is not null || _withComma.Separated is not null)
         {

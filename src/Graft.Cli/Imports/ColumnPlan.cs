@@ -28,6 +28,8 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
 
     private bool IsInferred => isNew && !isSpecified;
 
+    private FileCell? Ambiguous => guess.IsAmbiguous ? _stats.Thousands ?? _stats.Separated : null;
+
     private FileCell? Rounded =>
         !column.IsNumeric ? null
         : column.IsReal ? _stats.RoundedAsReal
@@ -77,11 +79,15 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
             );
         }
 
-        if (_takesNumbers && guess is { NeedsDecimalFlag: true, IsAmbiguous: true } && _stats.Separated is { } cell)
+        if (_takesNumbers && guess.NeedsDecimalFlag && Ambiguous is { } cell)
         {
             throw Refused(
                 $"line {Words.Number(cell.Line)}: {cell.Text} in column {column.Name} is ambiguous",
-                "use --decimal point if the comma separates thousands, or --decimal comma if it separates decimals"
+                cell.Text.Contains(',', StringComparison.Ordinal)
+                    ? "use --decimal point if the comma separates thousands, or --decimal comma if it separates "
+                        + "decimals"
+                    : "use --decimal point if the point separates decimals, or --decimal comma if it separates "
+                        + "thousands"
             );
         }
     }
@@ -122,7 +128,7 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
         {
             yield return $"{name} is {column.Type}, so {rounded} is rounded to about 16 digits";
         }
-        else if (_takesNumbers && guess.IsAmbiguous && _stats.Separated is { } cell)
+        else if (_takesNumbers && Ambiguous is { } cell)
         {
             yield return $"{name} is {column.Type}, and {cell} is read as "
                 + $"{WrittenNumber.Parse(cell.Text, _stats.HasDecimalComma)?.Text}; "
@@ -161,7 +167,7 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
 
         return _stats.Code is { } code
                 ? $"{start} {code.Text} would change if stored as a number; use {TypeFlag}=NUMERIC to store numbers"
-            : guess.NeedsDecimalFlag && _stats.Separated is { } cell
+            : guess.NeedsDecimalFlag && (Ambiguous ?? _stats.Separated) is { } cell
                 ? guess.IsAmbiguous
                         ? $"{start} {cell} is ambiguous; use --decimal point or --decimal comma to store numbers"
                     : $"{start} {cell} is a number only with a decimal comma; use --decimal comma to store numbers"

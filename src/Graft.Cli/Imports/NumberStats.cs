@@ -38,6 +38,9 @@ internal sealed class NumberStats(bool hasDecimalComma)
     /// <summary>The first number that contains a point or a comma.</summary>
     internal FileCell? Separated { get; private set; }
 
+    /// <summary>The first integer whose only thousands separator could be a decimal separator, such as 1.234.</summary>
+    internal FileCell? Thousands { get; private set; }
+
     /// <summary>Whether a number contains a comma.</summary>
     internal bool HasComma { get; private set; }
 
@@ -87,6 +90,7 @@ internal sealed class NumberStats(bool hasDecimalComma)
         bool isExact = number.IsInteger ? NumberText.IsInteger(text) : NumberText.IsReal(text);
         Changed ??= isExact && text == cell.Text ? null : cell;
         Separated ??= cell.Text.AsSpan().ContainsAny('.', ',') ? cell : null;
+        Thousands ??= number.IsInteger && cell.Text.AsSpan().Count(hasDecimalComma ? '.' : ',') == 1 ? cell : null;
         HasComma |= cell.Text.Contains(',', StringComparison.Ordinal);
         HasBothSeparators |= number is { IsGrouped: true, HasFraction: true };
         _code ??= number.Doubt == WrittenNumber.Resemblance.Code ? cell : null;
