@@ -121,7 +121,12 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
 
     private async Task ReconcileAsync(CancellationToken term)
     {
-        foreach (Running outdated in _running.FindAll(each => FindStored(each.Sender.Webhook) is null))
+        // The previous leader's last report may suspend a webhook that this node has already begun to send.
+        foreach (
+            Running outdated in _running.FindAll(each =>
+                FindStored(each.Sender.Webhook) is null or { Progress.IsSuspended: true }
+            )
+        )
         {
             await outdated.StopAsync();
             _running.Remove(outdated);

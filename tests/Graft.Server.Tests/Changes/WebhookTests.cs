@@ -103,6 +103,34 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    public async Task A_webhook_that_the_previous_leader_reports_as_stopped_sends_nothing()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync(static options => options.WebhookHosts.Add("127.0.0.1"));
+        await AddAsync(server, receiver);
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
+        await receiver.NextAsync();
+        Webhook hook = server.Server.Database.Machine.Webhooks.Current[0];
+        var stopped = new WebhookProgress(long.MaxValue) { IsSuspended = true, Error = "gone" };
+
+        await server
+            .Server.Node.Group()
+            .WriteAsync(
+                WebhookCodec.Encode(new WebhookChange.Report([(hook.Name, hook.Id, hook.Revision, stopped)])),
+                default,
+                TestContext.Current.CancellationToken
+            );
+        SecretOf(await server.Client.PostAsync("/api/v1/webhooks", $$"""{"name":"next","url":"{{receiver.Url}}"}"""));
+
+        // The first message of the second webhook shows that the leader has seen the report.
+        foreach (string table in (string[])["other", "t", "t", "t"])
+        {
+            await ExecuteAsync(server, $"INSERT INTO {table}(v) VALUES (1)");
+            Assert.Equal("next", (string?)JsonNode.Parse((await receiver.NextAsync()).Body)!["data"]!["webhook"]);
+        }
+    }
+
+    [Fact]
     public async Task A_host_that_was_not_allowed_is_neither_accepted_nor_called()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
@@ -130,6 +158,8 @@ public sealed class WebhookTests
     [InlineData("hooks.example:443", "http://hooks.example/a", false)]
     [InlineData("hooks.example", "https://hooks.example.other.example/", false)]
     [InlineData("hooks.example", "https://other.example/hooks.example", false)]
+    [InlineData("hooks.example", "https://hooks.example@other.example/", false)]
+    [InlineData("hooks.example", "https://other.example#@hooks.example/", false)]
     [InlineData("[::1]:9000", "http://[::1]:9000/", true)]
     [InlineData("*", "https://hooks.example/", false)]
     public void An_entry_allows_exactly_its_host_and_port(string entry, string text, bool isAllowed) =>
