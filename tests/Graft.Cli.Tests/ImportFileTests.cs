@@ -108,6 +108,24 @@ public sealed class ImportFileTests : IDisposable
         );
     }
 
+    /// <summary>In a single column, <c>graft sql --csv</c> and <c>sqlite3</c> write NULL as an empty line.</summary>
+    [Fact]
+    public void Empty_lines_in_a_single_column_are_reported_or_imported_as_null()
+    {
+        const string Text = "email\r\na@x\r\n\r\n\"\"\r\nb@x\r\n\r\n";
+        var options = new ImportOptions { AllowsShortRows = true };
+
+        Assert.Equal(
+            "2 empty lines are skipped; use --short-rows to import each as a row with NULL",
+            Assert.Single(Read(Text).Notes)
+        );
+
+        RowFile file = Read(Text, options);
+        Assert.Empty(file.Notes);
+        Assert.Equal([false, true, false, false, true], file.ReadRows().Select(static row => row.Values[0].IsNull));
+        Assert.Equal(2, Read("a,b\n1,2\n\n3,4\n", options).Rows);
+    }
+
     [Fact]
     public void A_truncated_dump_is_rejected()
     {
@@ -176,6 +194,7 @@ public sealed class ImportFileTests : IDisposable
     [InlineData("id,text\n1,a\n2,\"never closed\n3,b\n", "line 3: unterminated quoted cell")]
     [InlineData("id,text\n1\n", "line 2 has 1 cell")]
     [InlineData("Report\n\nid,text,more\n1,a,b\n2,c,d\n", "--skip-lines")]
+    [InlineData("id,text\n1,a,\n2,b,\n", "add one to the end of the first row")]
     [InlineData("1,5;2,5\n3,1;4,2\n", "the separator is ambiguous, with 2 candidates")]
     [InlineData("Report,,\n,,\nid,text,more\n1,a,b\n", "names for only 1 of 3 columns")]
     [InlineData("", "the file is empty")]

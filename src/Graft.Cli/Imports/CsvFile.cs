@@ -11,6 +11,8 @@ internal sealed class CsvFile : RowFile
     private readonly long _skippedLines;
     private bool[] _isLeftOut = [];
     private int _width;
+    private bool _isSingleColumn;
+    private long _emptyLines;
 
     internal CsvFile(TextSource source, ImportOptions options)
         : base(source)
@@ -59,6 +61,7 @@ internal sealed class CsvFile : RowFile
     private protected override void Survey()
     {
         string?[] first = FindNames();
+        _isSingleColumn = first.Length == 1;
         ColumnGuess[] guesses = [.. first.Select(_ => new ColumnGuess { AllowsRounding = _options.AllowsRounding })];
         var widths = new RowWidths(first.Length, HasNames, _options.AllowsShortRows);
         long emptyAtEnd = 0;
@@ -81,6 +84,14 @@ internal sealed class CsvFile : RowFile
             Notes.Add(
                 $"{Words.Count(emptyAtEnd, "empty row")} at the end of the file "
                     + $"{(emptyAtEnd == 1 ? "is" : "are")} skipped"
+            );
+        }
+
+        if (_emptyLines > 0)
+        {
+            Notes.Add(
+                $"{Words.Count(_emptyLines, "empty line")} {(_emptyLines == 1 ? "is" : "are")} skipped; "
+                    + "use --short-rows to import each as a row with NULL"
             );
         }
 
@@ -260,8 +271,27 @@ internal sealed class CsvFile : RowFile
             ReadRecord(reader);
         }
 
-        while (ReadRecord(reader) is { } cells)
+        _emptyLines = 0;
+        while (true)
         {
+            // With a single column, graft sql and sqlite3 write a NULL as an empty line.
+            while (_isSingleColumn && reader.TryReadEmptyLine())
+            {
+                if (_options.AllowsShortRows)
+                {
+                    yield return (reader.Line, [null]);
+                }
+                else
+                {
+                    _emptyLines++;
+                }
+            }
+
+            if (ReadRecord(reader) is not { } cells)
+            {
+                yield break;
+            }
+
             yield return (reader.Line, cells);
         }
     }

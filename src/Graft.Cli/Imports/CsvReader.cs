@@ -44,6 +44,19 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
         }
     }
 
+    /// <summary>Reads the next line if it is empty.</summary>
+    internal bool TryReadEmptyLine()
+    {
+        if (input.Peek() is not ('\r' or '\n'))
+        {
+            return false;
+        }
+
+        Line = Lines;
+        TakeLineEnd();
+        return true;
+    }
+
     /// <summary>Reads the next record, skipping empty lines. An unquoted empty cell is returned as null.</summary>
     /// <returns>Null at the end of the input.</returns>
     /// <exception cref="FormatException">

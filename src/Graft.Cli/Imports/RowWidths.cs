@@ -21,9 +21,10 @@ internal sealed class RowWidths(int width, bool hasHeader, bool allowsShortRows)
         {
             // A title is followed directly by a wider row.
             string advice =
-                _fullRows > 2
-                    ? "check for an unquoted separator in a cell"
-                    : "if there are lines above the table, skip them with --skip-lines";
+                _fullRows > 2 ? "check for an unquoted separator in a cell"
+                : cells.Skip(width).All(static cell => cell is null)
+                    ? "if the rows end with a separator, add one to the end of the first row too"
+                : "if there are lines above the table, skip them with --skip-lines";
             throw new FormatException(
                 $"{Describe(line, cells.Length)}; {advice}"
                     + (hasHeader ? "" : ". If the first row omits its last cells, use --short-rows")
