@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -39,6 +40,10 @@ internal static class GraftProgram
             // The reader closed the pipe, as head does. Other programs die of SIGPIPE in this case, which shells report
             // as this exit code.
             return ClosedOutput;
+        }
+        catch (IOException full) when (DiskException.ErrorOf(full) == DiskError.NoSpace)
+        {
+            return await ReportAsync(new Failure(FailureCode.Error, "the output is incomplete: its disk is full"));
         }
 
         async Task<int> ReportAsync(Failure failure)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Unicode;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -109,7 +110,17 @@ internal static class RowChangeText
         for (int i = 0; i < row.Count; i++)
         {
             json.WritePropertyName(columns[i]);
-            ValueText.WriteJson(json, row[i]);
+            if (row[i].Kind == SqlValueKind.Text && !Utf8.IsValid(row[i].Bytes.Span))
+            {
+                // A JSON string would replace the invalid bytes, so a subscriber's copy would differ.
+                json.WriteStartObject();
+                json.WriteBase64String("$text", row[i].Bytes.Span);
+                json.WriteEndObject();
+            }
+            else
+            {
+                ValueText.WriteJson(json, row[i]);
+            }
         }
 
         json.WriteEndObject();

@@ -162,7 +162,7 @@ internal static class WebhookVerb
             tables.Length > 0 ? tables : "all",
             Field("url"),
             Field("error")
-                + (Field("failed_position") is { Length: > 0 } position ? $" at position {position}" : "")
+                + (Field("failed_position") is { Length: > 0 } position ? $"; failing at position {position}" : "")
                 + (Field("failing_since") is { Length: > 0 } since ? $", since {since}" : ""),
         ];
     }
