@@ -162,6 +162,18 @@ public sealed class AlterColumnTests
         Assert.Null((await database.ExecuteAsync($"{Alter}; UPDATE log SET what=1")).FirstFailure);
     }
 
+    [Theory]
+    [InlineData("CREATE TEMP TABLE x(id INTEGER PRIMARY KEY AUTOINCREMENT)")]
+    [InlineData("CREATE TEMP TABLE x(id UNIQUE); ANALYZE temp")]
+    public async Task SQLites_own_temporary_tables_are_not_taken_for_stored_ones(string temporary)
+    {
+        await using TestDatabase database = await OpenAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
+
+        Assert.Null((await database.ExecuteAsync($"{temporary}; ALTER TABLE t ALTER COLUMN a TO a TEXT")).FirstFailure);
+
+        Assert.Equal("'1'", await database.RowsAsync("SELECT a FROM t"));
+    }
+
     [Fact]
     public async Task A_vector_index_survives()
     {

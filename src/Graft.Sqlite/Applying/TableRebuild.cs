@@ -43,7 +43,7 @@ internal sealed class TableRebuild
             .. Texts($"SELECT sql FROM main.sqlite_master WHERE {ofTable} ORDER BY rowid"),
             .. Texts($"SELECT 'CREATE TEMP' || substr(sql, 7) FROM temp.sqlite_master WHERE {ofTable} ORDER BY rowid"),
         ];
-        if (names.Has("sqlite_stat1"))
+        if (IsInMain("sqlite_stat1"))
         {
             _dependents.AddRange(
                 Texts(
@@ -53,13 +53,16 @@ internal sealed class TableRebuild
             );
         }
 
-        _sequence = names.Has("sqlite_sequence")
+        _sequence = IsInMain("sqlite_sequence")
             ? connection.Scalar($"SELECT CAST(seq AS INTEGER) FROM main.sqlite_sequence WHERE name={_literal}")
             : null;
         KeyTables = Texts(
             "SELECT DISTINCT m.name FROM main.sqlite_master AS m, temp.pragma_foreign_key_list(m.name, 'main') AS k "
                 + $"WHERE m.type='table' AND k.\"table\"={_literal} COLLATE NOCASE UNION SELECT {_literal}"
         );
+
+        // The temporary schema can have its own tables of these names.
+        bool IsInMain(string table) => names.Objects.Any(each => each.IsRelation && each.FoldedName == table);
     }
 
     /// <summary>The table and the tables that reference it, whose foreign keys the rebuild can affect.</summary>
