@@ -248,7 +248,8 @@ public sealed class VectorIndexTests : IDisposable
         await using TestDatabase database = await TestDatabase.OpenAsync();
         string original = MakePlain(
             $"{Tables} CREATE INDEX i ON t(e) WHERE 0; PRAGMA writable_schema=ON;"
-                + $"UPDATE sqlite_master SET sql='{Index.Replace("'", "''", StringComparison.Ordinal)}' WHERE name='i'"
+                + $"UPDATE sqlite_master SET sql='{Index.Replace("'", "''", StringComparison.Ordinal)}' "
+                + "|| '; DROP TABLE t_shadow -- SQLite ignores this' WHERE name='i'"
         );
         string made = Path.Combine(_directory, "made.db");
         if (route == "copy")

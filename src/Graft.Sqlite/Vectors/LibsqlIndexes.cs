@@ -27,7 +27,11 @@ internal static class LibsqlIndexes
             if (translated is not null)
             {
                 database.Execute($"DROP INDEX main.{TableShape.Quoted(name)}");
-                database.Execute(translated);
+
+                // SQLite ignores any text after the first statement of a schema row (sqlite3InitCallback in
+                // prepare.c), so a file can hide more statements there.
+                using SqliteStatement create = database.Prepare(NameText.Of(translated));
+                create.Run();
                 hasChanged = true;
             }
 
