@@ -90,6 +90,8 @@ public sealed class TemporaryObjectTests
     [Theory]
     [InlineData(Copy)]
     [InlineData($"{Copy}; CREATE INDEX i ON __temp__author(id); DROP TABLE author")]
+    [InlineData($"{Copy}; UPDATE OR IGNORE __temp__author SET id=id; DELETE FROM temp.__temp__author WHERE id=2")]
+    [InlineData($"{Copy}; SELECT * FROM __temp__author; DROP TABLE __temp__author; {Copy}")]
     [InlineData("CREATE TEMP TABLE __temp__author(id, name); INSERT INTO temp.__temp__author SELECT * FROM author")]
     [InlineData("CREATE TEMP TABLE a AS SELECT * FROM author; CREATE TABLE temp.__temp__author AS SELECT * FROM a")]
     public async Task A_copy_that_would_be_lost_unused_is_rejected(string sql)
@@ -106,6 +108,29 @@ public sealed class TemporaryObjectTests
         Assert.Null(transaction.Run.WhyNotCommit());
 
         Assert.Equal(Authors, await database.RowsAsync("SELECT * FROM author"));
+    }
+
+    [Theory]
+    [InlineData("CREATE TEMP VIEW v AS SELECT * FROM c; INSERT INTO c SELECT id FROM author; SELECT * FROM v")]
+    [InlineData("CREATE TEMP VIEW v AS SELECT * FROM d; CREATE TEMP TABLE d AS SELECT * FROM author; SELECT * FROM v")]
+    [InlineData(
+        "CREATE TEMP TRIGGER r AFTER DELETE ON book BEGIN INSERT INTO f SELECT id FROM c; END; "
+            + "INSERT INTO c SELECT id FROM author; DELETE FROM book"
+    )]
+    [InlineData(
+        "INSERT INTO c SELECT id FROM author; CREATE TEMP TABLE n AS VALUES (0); "
+            + "UPDATE n SET column1=c.id FROM c; SELECT * FROM n"
+    )]
+    [InlineData("INSERT INTO c SELECT id FROM author RETURNING id")]
+    [InlineData("INSERT INTO c SELECT id FROM author; DELETE FROM c RETURNING id")]
+    [InlineData("INSERT INTO c SELECT id FROM author; SELECT * FROM c; INSERT INTO c SELECT author FROM book")]
+    public async Task A_copy_that_is_read_is_accepted(string sql)
+    {
+        await using TestDatabase database = await OpenAsync();
+
+        SqlAnswer answer = await database.ExecuteAsync($"CREATE TEMP TABLE c(id); {sql}");
+
+        Assert.Null(answer.Refusal ?? answer.FirstFailure);
     }
 
     [Fact]

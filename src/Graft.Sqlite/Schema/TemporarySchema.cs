@@ -16,6 +16,9 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
 
     private readonly SortedSet<string> _unusedCopies = new(StringComparer.Ordinal);
 
+    // The tables that a statement has used. Rows that are added to them later don't count as an unused copy.
+    private readonly HashSet<string> _read = new(StringComparer.Ordinal);
+
     /// <summary>Whether clients may create temporary objects.</summary>
     internal bool IsAllowed { get; } = isAllowed;
 
@@ -43,7 +46,7 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
     /// <summary>Whether a rebuild is running that leaves every row with its rowid.</summary>
     internal bool RebuildKeepsRowIds { get; set; }
 
-    /// <summary>A table that received a copy of stored rows, which no statement has used since; null if none.</summary>
+    /// <summary>A table that received a copy of stored rows, and that no statement has used; null if none.</summary>
     internal string? UnusedCopy => _unusedCopies.Min;
 
     /// <summary>Whether a temporary object of this name would hide one that Graft's own SQL uses.</summary>
@@ -63,6 +66,7 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
         if (IsUsed)
         {
             _unusedCopies.Clear();
+            _read.Clear();
         }
     }
 
@@ -73,6 +77,7 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
         {
             Objects = SchemaObject.ReadTemporary(connection);
             _unusedCopies.RemoveWhere(name => !Has(name));
+            _read.RemoveWhere(name => !Has(name));
         }
     }
 
@@ -105,43 +110,87 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
     /// <param name="stored">The objects of the main schema.</param>
     internal void RecordStatement(ReadOnlySpan<byte> sql, bool writesOnlyTemporary, IReadOnlyList<SchemaObject> stored)
     {
-        if (writesOnlyTemporary ? !SqlText.Contains(sql, "select"u8) : _unusedCopies.Count == 0)
+        var tokens = new SqlTokens(isExact: true);
+        if (writesOnlyTemporary)
+        {
+            tokens.Read(sql);
+            if (VectorIndexSql.ColumnList(sql, tokens) >= 0 || IsMaintenance(sql, tokens))
+            {
+                return;
+            }
+        }
+
+        // A statement that writes to the main schema has no tokens here, and therefore no target.
+        SqlWords? words = null;
+        (string? target, bool fills) = FindTarget(sql, tokens);
+        bool readsCopy = false;
+        foreach (string name in Objects.Where(static each => each.IsRelation).Select(static each => each.FoldedName))
+        {
+            if (!_read.Contains(name) && (words ??= new SqlWords(sql)).Has(name) && name != target)
+            {
+                _read.Add(name);
+                readsCopy |= _unusedCopies.Remove(name);
+            }
+        }
+
+        if (target is null || _read.Contains(target))
         {
             return;
         }
 
-        var words = new SqlWords(sql);
-        string? target = writesOnlyTemporary ? FindTarget(sql) : null;
-        bool readsCopy = _unusedCopies.RemoveWhere(name => name != target && words.Has(name)) > 0;
-        if (
-            target is not null
+        words ??= new SqlWords(sql);
+        if (words.Has("returning"))
+        {
+            _read.Add(target);
+            _unusedCopies.Remove(target);
+        }
+        else if (
+            fills
+            && words.Has("select")
             && (readsCopy || (words.Has("from") && stored.Any(each => each.IsRelation && words.Has(each.FoldedName))))
+            && !IsInViewOrTrigger(target)
         )
         {
             _unusedCopies.Add(target);
         }
     }
 
-    // Returns the table that CREATE TABLE or INSERT fills.
-    private static string? FindTarget(ReadOnlySpan<byte> sql)
+    // These statements name a table without using its rows.
+    private static bool IsMaintenance(ReadOnlySpan<byte> sql, SqlTokens tokens) =>
+        tokens.Is(sql, 0, "ALTER"u8) || tokens.Is(sql, 0, "ANALYZE"u8) || tokens.Is(sql, 0, "REINDEX"u8);
+
+    // Returns the table that a statement writes, and whether the statement adds rows.
+    private static (string? Name, bool Fills) FindTarget(ReadOnlySpan<byte> sql, SqlTokens tokens)
     {
-        var tokens = new SqlTokens(isExact: true);
-        tokens.Read(sql);
         if (tokens.Is(sql, 0, "CREATE"u8))
         {
             bool isTable = tokens.Is(sql, 1, "TABLE"u8) || tokens.Is(sql, 2, "TABLE"u8);
-            return isTable ? TemporaryStatements.CreatedName(sql) : null;
+            return (isTable ? TemporaryStatements.CreatedName(sql) : null, isTable);
         }
 
-        for (int at = 0; at + 1 < tokens.Count; at++)
+        for (int at = 0; at < tokens.Count; at++)
         {
-            if (tokens.Is(sql, at, "INTO"u8))
+            bool fills = tokens.Is(sql, at, "INTO"u8);
+            int name =
+                fills ? at + 1
+                : tokens.Is(sql, at, "DELETE"u8) ? at + 2
+                : tokens.Is(sql, at, "UPDATE"u8) ? at + (tokens.Is(sql, at + 1, "OR"u8) ? 3 : 1)
+                : tokens.Count;
+            name += tokens.Is(sql, name + 1, "."u8) ? 2 : 0;
+            if (name < tokens.Count)
             {
-                SqlToken name = tokens[tokens.Is(sql, at + 2, "."u8) ? at + 3 : at + 1];
-                return NameText.Fold(NameText.Of(SqlTokenReader.NameOf(sql.Slice(name.Start, name.Length))));
+                ReadOnlySpan<byte> token = sql.Slice(tokens[name].Start, tokens[name].Length);
+                return (NameText.Fold(NameText.Of(SqlTokenReader.NameOf(token))), fills);
             }
         }
 
-        return null;
+        return default;
     }
+
+    // A statement can read such a table without naming it.
+    private bool IsInViewOrTrigger(string table) =>
+        Objects.Any(each =>
+            (each.Type.AsSpan().SequenceEqual("view"u8) || each.Type.AsSpan().SequenceEqual("trigger"u8))
+            && new SqlWords(each.Sql).Has(table)
+        );
 }
