@@ -98,7 +98,11 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     /// <param name="lifetime">The time limit for the whole upload. At most one week.</param>
     /// <param name="progress">Receives the number of bytes sent so far.</param>
     /// <param name="cancellation">Cancels the upload between chunks.</param>
-    /// <returns>The result. If the database was rejected, <see cref="SqlAnswer.Refusal"/> gives the reason.</returns>
+    /// <returns>
+    /// The result. If the database was rejected, <see cref="SqlAnswer.Refusal"/> gives the reason. If the cluster's
+    /// accounts and settings were unreadable and have been reset, the result has one row with the column
+    /// <c>warning</c>.
+    /// </returns>
     /// <exception cref="ArgumentException">The stream is not seekable or is empty.</exception>
     /// <exception cref="RejectedException">
     /// A chunk was not accepted, or this node has too little disk space to convert the database. Nothing was replaced.

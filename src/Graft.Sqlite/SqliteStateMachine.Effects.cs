@@ -36,6 +36,12 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     internal string? StructuralDamage => (_replica as EffectsReplica)?.Damage;
 
     /// <summary>
+    /// Whether the cluster is past its agreement on an engine. Unlike <see cref="HasAgreed"/>, this includes an
+    /// agreement that damage has made unreadable. Thread-safe.
+    /// </summary>
+    internal bool IsPastAgreement => HasAgreed || _replica is EffectsReplica { Settings: null };
+
+    /// <summary>
     /// Whether this node creates a new database with effects replication. Only a node that drives this state machine
     /// directly, and has therefore attached the alarm, can open an executor.
     /// </summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Text;
 using Graft.Consensus;
@@ -7,6 +8,7 @@ using Graft.Pages;
 using Graft.Server;
 using Graft.Sqlite;
 using Graft.Testing;
+using Microsoft.Extensions.Logging;
 
 namespace Graft.Cli.Tests;
 
@@ -107,7 +109,9 @@ public sealed class RestoreTests
                 await new TestTerminal().ExpectAsync(0, "restore", backup, "-c", sound.Address.ToString());
             }
 
-            await DamageSchemaAsync(Path.Combine(options.DataDirectory, "sqlite"));
+            await DamageAsync(Path.Combine(options.DataDirectory, "sqlite"), static image =>
+                image.AsSpan().IndexOf("TABLE t(a)"u8)
+            );
             await using GraftServer server = await GraftServer.StartAsync(options, cancellation);
             string peer = server.Address.ToString();
 
@@ -122,30 +126,59 @@ public sealed class RestoreTests
         {
             Directory.Delete(directory, recursive: true);
         }
+    }
 
-        // Restores pages that are damaged but match their checksum, as a faulty leader would send.
-        static async Task DamageSchemaAsync(string directory)
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task Unreadable_settings_are_reported_as_damage_and_a_restore_warns_of_their_reset()
+    {
+        string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
+        try
         {
-            await using var machine = new SqliteStateMachine(new SqliteOptions { Directory = directory });
-            await machine.OpenAsync(new MachineContext(new ClusterId(7), new NodeId(1), GraftNode.DefaultGroup));
-            using var written = new MemoryStream();
-            using (IStateImage captured = await machine.CaptureAsync())
+            CancellationToken cancellation = TestContext.Current.CancellationToken;
+            string backup = Path.Combine(directory, "night.db");
+            DatabaseFile.Make(backup, "CREATE TABLE t(a); INSERT INTO t VALUES (7)");
+            string secret = Path.Combine(directory, "secret");
+            await File.WriteAllTextAsync(secret, new string('s', 32), cancellation);
+            var options = new ServerOptions
             {
-                await captured.WriteAsync(written, CancellationToken.None);
+                DataDirectory = Path.Combine(directory, "node"),
+                Listen = new NodeAddress("127.0.0.1", 0),
+                Found = true,
+                Replication = ReplicationMode.Effects,
+                SecretFile = secret,
+                ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+            };
+            await using (GraftServer sound = await GraftServer.StartAsync(options, cancellation))
+            {
+                await RunAsync(sound, 0, "sql", "CREATE TABLE t(a)");
             }
 
-            byte[] image = written.ToArray();
-            image[image.AsSpan().IndexOf("TABLE t(a)"u8)] = (byte)'X';
-            ulong checksum = 0;
-            uint page = 0;
-            foreach (byte[] bytes in image.Skip(EffectsImageHeader.Bytes).Chunk(FixedSettings.PageSize))
-            {
-                checksum = unchecked(checksum + PageHash.Of(++page, bytes));
-            }
+            // In a database that was never restored, page 3 is the root of _graft_setting.
+            await DamageAsync(Path.Combine(options.DataDirectory, "sqlite"), static _ =>
+                EffectsImageHeader.Bytes + (2 * FixedSettings.PageSize)
+            );
+            var log = new LineLogger();
+            options.ConfigureNode += node => node.Logger = log;
+            await using GraftServer server = await GraftServer.StartAsync(options, cancellation);
 
-            BinaryPrimitives.WriteUInt64LittleEndian(image.AsSpan(20), checksum);
-            await machine.RestoreAsync(new MemoryStream(image));
-            await machine.CommitAsync(new StateCommit(new EntryId(default, machine.Durable), [], ReplacesRows: false));
+            TestTerminal write = await RunAsync(server, 7, "sql", "INSERT INTO t VALUES (8)");
+            TestTerminal restored = await RunAsync(server, 0, "restore", backup, "--yes", "--no-safety-copy", "--json");
+
+            Assert.Contains("malformed", write.Talk, StringComparison.Ordinal);
+            Assert.Contains($"warning: {SettingRows.LostWarning}", restored.Talk, StringComparison.Ordinal);
+            Assert.Contains("\"warning\"", restored.Out, StringComparison.Ordinal);
+            Assert.Contains(log.Lines, static line => line.Contains(SettingRows.LostWarning, StringComparison.Ordinal));
+
+            Task<TestTerminal> RunAsync(GraftServer node, int exitCode, params string[] arguments) =>
+                new TestTerminal().ExpectAsync(
+                    exitCode,
+                    [.. arguments, "-c", node.Address.ToString(), "--secret-file", secret]
+                );
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
         }
     }
 
@@ -258,5 +291,48 @@ public sealed class RestoreTests
         {
             Directory.Delete(directory, recursive: true);
         }
+    }
+
+    // Restores pages that are damaged but match their checksum, as a faulty leader would send.
+    private static async Task DamageAsync(string directory, Func<byte[], int> position)
+    {
+        await using var machine = new SqliteStateMachine(new SqliteOptions { Directory = directory });
+        await machine.OpenAsync(new MachineContext(new ClusterId(7), new NodeId(1), GraftNode.DefaultGroup));
+        using var written = new MemoryStream();
+        using (IStateImage captured = await machine.CaptureAsync())
+        {
+            await captured.WriteAsync(written, CancellationToken.None);
+        }
+
+        byte[] image = written.ToArray();
+        image[position(image)] = (byte)'X';
+        ulong checksum = 0;
+        uint page = 0;
+        foreach (byte[] bytes in image.Skip(EffectsImageHeader.Bytes).Chunk(FixedSettings.PageSize))
+        {
+            checksum = unchecked(checksum + PageHash.Of(++page, bytes));
+        }
+
+        BinaryPrimitives.WriteUInt64LittleEndian(image.AsSpan(20), checksum);
+        await machine.RestoreAsync(new MemoryStream(image));
+        await machine.CommitAsync(new StateCommit(new EntryId(default, machine.Durable), [], ReplacesRows: false));
+    }
+
+    private sealed class LineLogger : ILogger
+    {
+        internal ConcurrentQueue<string> Lines { get; } = new();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Lines.Enqueue(formatter(state, exception));
     }
 }

@@ -15,11 +15,21 @@ internal static class DatabaseUpload
         string path,
         string description,
         CancellationToken cancellation
+    ) => (await LoadAsync(run, connection, path, description, cancellation)).Index;
+
+    /// <returns>The log index of the load, or 0 if the node reports none, and the cluster's warning, if any.</returns>
+    /// <exception cref="FailureException">The cluster rejected the file, or the outcome is unknown.</exception>
+    internal static async Task<(ulong Index, string? Warning)> LoadAsync(
+        Invocation run,
+        Connection connection,
+        string path,
+        string description,
+        CancellationToken cancellation
     )
     {
         using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellation));
         using HttpResponseMessage response = await SendAsync(run, http, path, cancellation);
-        return await ReadIndexAsync(http, response, description, cancellation);
+        return await ReadResultAsync(http, response, description, cancellation);
     }
 
     /// <summary>Runs a short script in one transaction. Unlike an upload, this takes only one log entry.</summary>
@@ -40,10 +50,10 @@ internal static class DatabaseUpload
             cancellation,
             takesRefusal: true
         );
-        return await ReadIndexAsync(http, response, description, cancellation);
+        return (await ReadResultAsync(http, response, description, cancellation)).Index;
     }
 
-    private static async Task<ulong> ReadIndexAsync(
+    private static async Task<(ulong Index, string? Warning)> ReadResultAsync(
         NodeHttp http,
         HttpResponseMessage response,
         string description,
@@ -61,9 +71,10 @@ internal static class DatabaseUpload
         }
 
         using JsonDocument document = NodeHttp.Parse(body, Outcome.Unknown);
+        string? warning = document.RootElement.TryGetProperty("warning", out JsonElement text) ? text.ToString() : null;
         return ErrorIn(document.RootElement) is { } error
             ? throw new FailureException(Refused(description, error))
-            : NodeHttp.IndexOf(response) ?? 0;
+            : (NodeHttp.IndexOf(response) ?? 0, warning);
     }
 
     /// <summary>Creates the failure for a rejected file.</summary>

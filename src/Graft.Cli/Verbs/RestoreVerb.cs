@@ -147,10 +147,21 @@ internal static class RestoreVerb
                 run.Inform($"safety copy: {backup.Database.Path}  {backup.Database.Summary}");
             }
 
-            ulong at = await DatabaseUpload.SendAsync(run, connection, source.Path, "the database", cancellation);
+            (ulong at, string? warning) = await DatabaseUpload.LoadAsync(
+                run,
+                connection,
+                source.Path,
+                "the database",
+                cancellation
+            );
+            if (warning is not null)
+            {
+                await run.Terminal.Error.WriteLineAsync($"warning: {PlainText.Of(warning)}");
+            }
+
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? Json("Restored", given, source, isUnreadable ? null : tables, safety, at)
+                    ? Json("Restored", given, source, isUnreadable ? null : tables, safety, at, warning)
                     : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n"
                         + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}\n")}"
             );
@@ -395,7 +406,8 @@ internal static class RestoreVerb
         LocalDatabase source,
         IReadOnlyList<string>? tables,
         string? safety,
-        ulong? index
+        ulong? index,
+        string? warning = null
     ) => JsonText.OfKind(kind, json =>
         {
             json.WriteString("file", path);
@@ -422,6 +434,11 @@ internal static class RestoreVerb
             if (index is { } at)
             {
                 json.WriteNumber("index", at);
+            }
+
+            if (warning is not null)
+            {
+                json.WriteString("warning", warning);
             }
         });
 }

@@ -349,7 +349,7 @@ internal sealed class FileApi(
         await HttpText.WriteJsonAsync(exchange.Http, output =>
             new AnswerWriter(output, form).WriteError(
                 written.Answer.Refusal?.Message,
-                new ResponseMetadata(exchange.Elapsed)
+                new ResponseMetadata(exchange.Elapsed, Warning: SettingRows.WarningIn(written.Answer))
             )
         );
     }

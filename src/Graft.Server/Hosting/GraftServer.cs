@@ -155,7 +155,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             AccountState = () => accounts.State,
             WaitForAccounts = accounts.WaitAsync,
             WithSender = machine.WithSender,
-            HasAgreed = () => machine.HasAgreed,
+            HasAgreed = () => machine.IsPastAgreement,
             SetMixedClusterSize = size => machine.MixedClusterSize = size,
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,

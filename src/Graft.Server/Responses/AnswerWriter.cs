@@ -97,6 +97,12 @@ internal sealed class AnswerWriter
             _json.Text(error);
         }
 
+        if (tail.Warning is { } warning)
+        {
+            _json.Name("warning");
+            _json.Text(warning);
+        }
+
         WriteTime(tail.Elapsed);
         if (tail.Sequence is { } sequence)
         {

@@ -48,6 +48,8 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         private set => Volatile.Write(ref field, value);
     }
 
+    private bool AreAccountsLost => services.Accounts.Current.Accounts.ContainsKey(SettingRows.LostAccount);
+
     /// <summary>Stops retrying.</summary>
     public void Dispose()
     {
@@ -63,8 +65,13 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         try
         {
             services.Options.InjectSettingsFault?.Invoke();
+            bool wereLost = AreAccountsLost;
             Read(config);
             Dispose();
+            if (AreAccountsLost && !wereLost)
+            {
+                services.Alarm?.Invoke(SettingRows.LostWarning);
+            }
         }
 #pragma warning disable CA1031 // Damaged rows can fail to parse in many ways, and must not halt every node.
         catch (Exception exception) when (exception is not InvariantViolationException)

@@ -12,14 +12,16 @@ internal sealed partial class OverlayExecutor
 
     // The private database, which is lost with this executor. Null if no upload is detached.
     private PageOverlay? _detached;
+    private bool _detachedLacksSettings;
     private ExecutionId _lastSettingsChange;
 
     private void Detach()
     {
         var file = new PageOverlay(new EmptyFile(FixedSettings.PageSize), _scratch.Create, DetachedMemoryBytes);
+        bool hasSettings;
         try
         {
-            CopySettings(file);
+            hasSettings = CopySettings(file);
             file.Seal();
         }
         catch
@@ -29,10 +31,11 @@ internal sealed partial class OverlayExecutor
         }
 
         EndDetached();
-        _detached = file;
+        (_detached, _detachedLacksSettings) = (file, !hasSettings);
     }
 
-    private void CopySettings(PageOverlay file)
+    // Returns false if the settings are lost.
+    private bool CopySettings(PageOverlay file)
     {
         using ReaderPages pages = _checkedPages = new ReaderPages(_factory);
         pages.Factory.Stop = Files.Stop;
@@ -62,8 +65,11 @@ internal sealed partial class OverlayExecutor
             else
             {
                 SettingRows.WriteLost(target, Host.Engine);
+                return false;
             }
         }
+
+        return true;
     }
 
     private Execution RunDetached(ExecutionId id, ReadOnlyMemory<byte> command, SqlCommandKind kind, in AppliedAt at)
@@ -74,7 +80,8 @@ internal sealed partial class OverlayExecutor
         connection.Session.ThrowIfFileFailed();
         if (connection.Batch.HasIncoming)
         {
-            return Replace(kind, result, at, isInPlace: false);
+            bool hasReset = _detachedLacksSettings && kind == SqlCommandKind.LoadEnd;
+            return Replace(kind, hasReset ? SettingRows.EncodeLostResult() : result, at, isInPlace: false);
         }
 
         connection.Batch.Commit(static _ => { });

@@ -8,6 +8,14 @@ internal sealed record SettingRows(IReadOnlyList<string> Values, ExecutionId AsO
     /// <summary>The account that takes the place of accounts that can't be read.</summary>
     internal const string LostAccount = "accounts-lost";
 
+    /// <summary>The warning for the client and the log after a load has reset the settings.</summary>
+    internal const string LostWarning =
+        "The cluster's accounts and settings were unreadable, so a restore has reset them. All users, tokens and "
+        + "webhooks are removed, the time zone and change capture have their defaults, and the leader's SQLite version "
+        + "and foreign key option apply. Create them again with the cluster secret, and then remove the user "
+        + LostAccount
+        + ".";
+
     /// <summary>Copies the table.</summary>
     internal static SettingRows Read(SqliteConnection connection, ExecutionId asOf) =>
         new(TableShape.Column(connection, "SELECT quote(name) || ', ' || quote(value) FROM _graft_setting"), asOf);
@@ -22,6 +30,21 @@ internal sealed record SettingRows(IReadOnlyList<string> Values, ExecutionId AsO
         ClusterEngineConfig.Write(target, engine.Fingerprint);
         AccountStore.WriteLocked(target, LostAccount);
     }
+
+    /// <summary>Returns the result of a load that has reset the settings: one row with the warning.</summary>
+    internal static byte[] EncodeLostResult()
+    {
+        using var answer = new SqlAnswerWriter();
+        answer.Begin(SqlFormat.CommandAnswerBytesMax);
+        answer.BeginRows(item: 0, columns: 1);
+        answer.WriteColumn("warning"u8, [], []);
+        answer.WriteText(NameText.Bytes(LostWarning));
+        answer.EndRows(rowsAffected: 0, lastRowId: 0);
+        return answer.End(steps: 0);
+    }
+
+    /// <summary>Returns the warning in the result of a load; null if there is none.</summary>
+    internal static string? WarningIn(SqlAnswer loaded) => loaded.Results is [SqlRows rows] ? rows[0][0].Text : null;
 
     /// <summary>Writes the rows to an empty table.</summary>
     internal void Write(SqliteConnection target)

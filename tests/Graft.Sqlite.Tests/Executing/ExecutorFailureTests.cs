@@ -345,6 +345,7 @@ public sealed class ExecutorFailureTests
         SqlAnswer loaded = await SnapshotTests.LoadAsync(database, backup);
 
         Assert.Null(loaded.FirstFailure);
+        Assert.Equal(SettingRows.LostWarning, SettingRows.WarningIn(loaded));
         Account account = Assert.Single(database.Machine.Accounts.Accounts.Values);
         Assert.Equal((SettingRows.LostAccount, null, false), (account.Name, account.Password, account.Rights.IsFull));
         Assert.Null((await database.ExecuteAsync("INSERT INTO t VALUES (2)")).FirstFailure);
@@ -375,6 +376,7 @@ public sealed class ExecutorFailureTests
         SqlAnswer loaded = await SnapshotTests.LoadAsync(database, backup.ToArray());
 
         Assert.Null(loaded.FirstFailure);
+        Assert.Null(SettingRows.WarningIn(loaded));
         Assert.Equal(["ada"], database.Machine.Accounts.Accounts.Keys);
     }
 
