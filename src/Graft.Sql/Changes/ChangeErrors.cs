@@ -32,6 +32,20 @@ internal static class ChangeErrors
     internal static ChangeStreamException TooManyCopies(int limit) =>
         Of(ChangeStreamError.TooManyCopies, $"the node is already sending {limit} copies of rows; try again later");
 
+    internal static ChangeStreamException TooManyCopiesOf(string user, int limit) =>
+        Of(
+            ChangeStreamError.TooManyCopies,
+            $"the node is already sending {limit} copies of rows to {user}; try again later"
+        );
+
+    internal static ChangeStreamException CopiesLost(int count) =>
+        Of(
+            ChangeStreamError.CopyLost,
+            $"the copy of the rows was abandoned {count} times in a row, because the subscriber took more than 30 "
+                + "seconds for a page, or too long for the rate of writes; read the rows faster, for example by "
+                + "storing them before processing them"
+        );
+
     internal static ChangeStreamException Expired(long position, long oldest) =>
         new(
             ChangeStreamError.PositionExpired,

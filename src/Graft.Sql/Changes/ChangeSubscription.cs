@@ -41,6 +41,9 @@ internal sealed class ChangeSubscription : IAsyncDisposable
     /// <summary>Whether the last page ended with the node's newest change.</summary>
     internal bool IsCaughtUp { get; private set; }
 
+    /// <summary>Whether the last page was part of a copy that has more pages.</summary>
+    internal bool IsCopying => _copy is not null;
+
     private bool ChecksTables => !_hasStarted && !_options.AllowsMissingTables;
 
     /// <summary>Releases the version that an unfinished copy has pinned.</summary>

@@ -10,6 +10,9 @@ internal sealed class RemoteChanges(
     TimeProvider time
 )
 {
+    // A subscriber that is too slow for one copy is likely too slow for the next.
+    private const int LostCopiesMax = 3;
+
     // The client gives each node half of the remaining time. So three nodes can be tried with the full wait.
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
@@ -37,10 +40,11 @@ internal sealed class RemoteChanges(
         );
         IReadOnlyList<RowChange> page = await subscription.NextAsync(Wait, cancellation);
         timeout = CallTimeout;
+        int lostCopies = 0;
         while (true)
         {
             yield return (page, subscription.Position);
-            page = await NextAsync(subscription, cancellation);
+            (page, lostCopies) = await NextAsync(subscription, lostCopies, cancellation);
         }
     }
 
@@ -50,8 +54,10 @@ internal sealed class RemoteChanges(
                 or OverloadedException
                 or ChangeStreamException { Error: ChangeStreamError.CopyLost or ChangeStreamError.TooManyCopies };
 
-    private async ValueTask<IReadOnlyList<RowChange>> NextAsync(
+    // Counts the copies that nodes have abandoned since the last complete one.
+    private async ValueTask<(IReadOnlyList<RowChange> Page, int LostCopies)> NextAsync(
         ChangeSubscription subscription,
+        int lostCopies,
         CancellationToken cancellation
     )
     {
@@ -59,10 +65,17 @@ internal sealed class RemoteChanges(
         {
             try
             {
-                return await subscription.NextAsync(Wait, cancellation);
+                IReadOnlyList<RowChange> page = await subscription.NextAsync(Wait, cancellation);
+                return (page, subscription.IsCopying ? lostCopies : 0);
             }
             catch (GraftException failure) when (IsTransient(failure))
             {
+                lostCopies += failure is ChangeStreamException { Error: ChangeStreamError.CopyLost } ? 1 : 0;
+                if (lostCopies == LostCopiesMax)
+                {
+                    throw ChangeErrors.CopiesLost(lostCopies);
+                }
+
                 if (isFirst)
                 {
                     OnInterrupted?.Invoke(failure);

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -13,15 +11,7 @@ internal sealed class CapturedSchema
 
     internal CapturedSchema(IReadOnlyList<SchemaObject> all)
     {
-        var shadows = new HashSet<byte[]>(NameComparer.Folding);
-        foreach (SchemaObject table in all.Where(static each => each.IsVirtual))
-        {
-            foreach (string suffix in Modules.ShadowsOf(Encoding.UTF8.GetString(table.Sql)))
-            {
-                shadows.Add([.. table.Name, .. Encoding.UTF8.GetBytes($"_{suffix}")]);
-            }
-        }
-
+        HashSet<byte[]> shadows = ShadowTables.Find(all);
         Objects =
         [
             .. all.Where(each =>

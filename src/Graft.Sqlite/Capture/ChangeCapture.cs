@@ -133,8 +133,9 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
             return;
         }
 
-        // A table or view takes its indexes and triggers with it.
-        foreach (SchemaObject dropped in removed)
+        // A table or view takes its indexes and triggers with it. FTS3 also drops ordinary tables that are named like
+        // its shadow tables (fts3DestroyMethod), so those come first.
+        foreach (SchemaObject dropped in removed.OrderBy(static each => each.IsVirtual))
         {
             bool isOwner = CapturedSchema.IsTable(dropped) || dropped.Type.AsSpan().SequenceEqual("view"u8);
             if (isOwner || _schema.Find(dropped.Table) is not null)

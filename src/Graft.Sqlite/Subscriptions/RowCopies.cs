@@ -7,30 +7,58 @@ internal sealed class RowCopies(TimeProvider time, Func<ulong> newId)
 {
     private const int CopiesMax = 32;
 
+    // Leaves some copies for other accounts.
+    private const int AccountCopiesMax = 24;
+
     private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
 
     // A copy is absent while a page of it is being read.
     private readonly Dictionary<long, RowCopy> _idle = [];
-    private int _count;
+
+    // The account of each copy, whether idle or not.
+    private readonly List<string?> _users = [];
     private bool _isClosed;
 
-    internal int Count => Volatile.Read(ref _count);
+    internal int Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _users.Count;
+            }
+        }
+    }
 
     /// <summary>Starts a copy, which must be passed to <see cref="Keep"/> or <see cref="End"/>.</summary>
     /// <exception cref="ChangeStreamException">There are too many copies.</exception>
     internal RowCopy Begin(Func<Reader> open, string? user)
     {
+        lock (_gate)
+        {
+            if (_users.Count >= CopiesMax)
+            {
+                throw ChangeErrors.TooManyCopies(CopiesMax);
+            }
+
+            int held = _users.Count(each => string.Equals(each, user, StringComparison.Ordinal));
+            if (user is not null && held >= AccountCopiesMax)
+            {
+                throw ChangeErrors.TooManyCopiesOf(user, AccountCopiesMax);
+            }
+
+            _users.Add(user);
+        }
+
         try
         {
-            return Interlocked.Increment(ref _count) <= CopiesMax
-                ? new RowCopy(open(), user)
-                : throw ChangeErrors.TooManyCopies(CopiesMax);
+            return new RowCopy(open(), user);
         }
         catch
         {
-            Interlocked.Decrement(ref _count);
+            Release(user);
             throw;
         }
     }
@@ -72,7 +100,7 @@ internal sealed class RowCopies(TimeProvider time, Func<ulong> newId)
         if (copy is not null)
         {
             copy.Dispose();
-            Interlocked.Decrement(ref _count);
+            Release(copy.User);
         }
     }
 
@@ -87,5 +115,13 @@ internal sealed class RowCopies(TimeProvider time, Func<ulong> newId)
         }
 
         Array.ForEach(copies, End);
+    }
+
+    private void Release(string? user)
+    {
+        lock (_gate)
+        {
+            _users.Remove(user);
+        }
     }
 }

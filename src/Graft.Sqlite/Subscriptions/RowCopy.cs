@@ -87,7 +87,7 @@ internal sealed class RowCopy(Reader reader, string? user) : IDisposable
         }
     }
 
-    // Writes one record or a few in each step. Indexes, views and triggers follow all rows.
+    // Writes one record or a few in each step. Virtual tables, indexes, views and triggers follow all rows.
     private IEnumerable<bool> WriteAll(ChangeFilter filter)
     {
         SqliteConnection connection = reader.Connection;
@@ -96,9 +96,10 @@ internal sealed class RowCopy(Reader reader, string? user) : IDisposable
             .. new CapturedSchema(SchemaObject.ReadAll(connection))
                 .Objects.Where(each => filter.Includes(each.Table))
                 .OrderBy(static each =>
-                    CapturedSchema.IsTable(each) ? 0
-                    : each.Type.AsSpan().SequenceEqual("trigger"u8) ? 2
-                    : 1
+                    CapturedSchema.HasRows(each) ? 0
+                    : each.IsVirtual ? 1
+                    : each.Type.AsSpan().SequenceEqual("trigger"u8) ? 3
+                    : 2
                 ),
         ];
         _tables.AddRange(objects.Select(static each => NameText.Of(each.Table)).Distinct(StringComparer.Ordinal));

@@ -75,6 +75,25 @@ public sealed class ChangeOracleTests
             + " | BEGIN; SAVEPOINT a; CREATE TABLE x AS SELECT 1; SAVEPOINT b; DELETE FROM t; ROLLBACK TO b;"
             + " INSERT INTO t VALUES (9); ROLLBACK TO a; INSERT INTO t VALUES (10); COMMIT"
     )]
+    // A REPLACE that fails between the hook's delete and the insert, and a real delete before the same failure.
+    [InlineData(
+        0,
+        "CREATE TABLE s(id INTEGER PRIMARY KEY, a INT) STRICT; INSERT INTO s VALUES (1, 1), (2, 2), (3, 3)"
+            + " | BEGIN; REPLACE INTO s VALUES (1, 'x'); COMMIT | REPLACE INTO s VALUES (1, 'x')"
+            + " | BEGIN; REPLACE INTO s VALUES (2, 4), (1, 'x'); COMMIT"
+            + " | BEGIN; UPDATE OR REPLACE s SET id=1, a='x' WHERE id=2; COMMIT"
+            + " | CREATE TRIGGER d AFTER DELETE ON s BEGIN INSERT INTO s VALUES (9, 'x'); END"
+            + " | BEGIN; DELETE FROM s WHERE id=3; COMMIT"
+    )]
+    // Conflict clauses that interact, a trigger that changes the updated row, and a table that FTS3 drops.
+    [InlineData(
+        0,
+        "CREATE TABLE t(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, u UNIQUE ON CONFLICT IGNORE, b, n TEXT NOT NULL "
+            + "ON CONFLICT REPLACE DEFAULT 5); INSERT INTO t VALUES (1, 1, 1, 1), (2, 2, 2, 2)"
+            + " | INSERT INTO t VALUES (1, 2, 3, 3) | REPLACE INTO t VALUES (1, 2, 4, 4) ON CONFLICT(u) DO NOTHING"
+            + " | CREATE TRIGGER b BEFORE UPDATE OF n ON t BEGIN UPDATE t SET b=zeroblob(3); END"
+            + " | UPDATE t SET n=NULL | CREATE TABLE x_docsize(a); CREATE VIRTUAL TABLE x USING fts3 | DROP TABLE x"
+    )]
     // Foreign key actions, virtual tables, and a VACUUM that keeps the rowids of the second table.
     [InlineData(
         1,
