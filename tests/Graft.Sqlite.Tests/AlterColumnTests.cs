@@ -129,6 +129,78 @@ public sealed class AlterColumnTests
         Assert.Equal(before, await database.DigestAsync());
     }
 
+    [Theory]
+    [InlineData("TEXT", "'007'", "INTEGER", "'007' to 7")]
+    [InlineData("TEXT", "'-01.5'", "DECIMAL(5, 2)", "'-01.5' to -1.5")]
+    [InlineData("TEXT", "'+4930123'", "BIGINT", "'+4930123' to 4930123")]
+    [InlineData("TEXT", "'12E3'", "NUMERIC", "'12E3' to 12000")]
+    [InlineData("TEXT", "'12345678901234567890123'", "NUMERIC", "'12345678901234567890123' to 1.23456789012345")]
+    [InlineData("TEXT", "'0.12345678901234567890123'", "REAL", "'0.12345678901234567890123' to 0.123456789012345")]
+    [InlineData("TEXT", "'9007199254740993'", "DOUBLE", "'9007199254740993' to 9007199254740992")]
+    [InlineData("TEXT", "'1e999'", "REAL", "'1e999' to Infinity")]
+    [InlineData("TEXT", "'1e-999'", "REAL", "'1e-999' to 0")]
+    [InlineData("", "'007'", "ANY", "'007' to 7")]
+    [InlineData("INTEGER", "9007199254740993", "REAL", "9007199254740993 to 9007199254740992")]
+    [InlineData("REAL", "1e999", "VARCHAR(9)", "Infinity to 'Inf'")]
+    public async Task A_lossy_conversion_requires_the_suggested_update(
+        string oldType,
+        string value,
+        string newType,
+        string change
+    )
+    {
+        await using TestDatabase database = await OpenAsync(
+            $"CREATE TABLE t(g AS (1), v {oldType}); INSERT INTO t(rowid, v) VALUES (1, 'n/a'), (2, 5), (8, {value})"
+        );
+        string alter = $"ALTER TABLE t ALTER COLUMN V TO V {newType}";
+        UInt128 before = await database.DigestAsync();
+
+        string error = (await database.ExecuteAsync(alter)).FirstFailure?.Message ?? "";
+
+        Assert.Contains($"would change {change}", error, StringComparison.Ordinal);
+        Assert.Contains("in the row with rowid=8,", error, StringComparison.Ordinal);
+        Assert.Equal(before, await database.DigestAsync());
+        string update = error[error.IndexOf("UPDATE", StringComparison.Ordinal)..];
+        Assert.Null((await database.ExecuteAsync($"{update}; {alter}")).FirstFailure);
+        Assert.Equal("'n/a'", await database.RowsAsync("SELECT v FROM t WHERE rowid=1"));
+    }
+
+    [Theory]
+    [InlineData("('42'), ('1.5'), ('19.90'), ('0'), ('-0.50'), (' 7 '), ('1.0e+20'), ('100.0')", "NUMERIC", 0)]
+    [InlineData("('9223372036854775807'), ('-9223372036854775808'), (NULL)", "INTEGER", 0)]
+    [InlineData("('42'), ('19.90'), ('0.10000000000000001'), ('.5'), (9007199254740992), (0.1)", "REAL", 0)]
+    [InlineData("('007 Bond'), ('0x10'), (''), ('2026-01-02'), (x'303037')", "INTEGER", 4)]
+    [InlineData("('007'), (1.5), (19.9), (9223372036854775807)", "TEXT", 4)]
+    [InlineData("('007')", "BLOB", 1)]
+    public async Task A_lossless_conversion_succeeds(string rows, string type, int texts)
+    {
+        await using TestDatabase database = await OpenAsync($"CREATE TABLE t(v); INSERT INTO t VALUES {rows}");
+
+        Assert.Null((await database.ExecuteAsync($"ALTER TABLE t ALTER COLUMN v TO v {type}")).FirstFailure);
+
+        Assert.Equal(
+            "1",
+            await database.RowsAsync(FormattableString.Invariant($"SELECT sum(typeof(v)='text')={texts} FROM t"))
+        );
+    }
+
+    [Fact]
+    public async Task A_lossy_conversion_in_a_strict_table_without_rowids_names_the_primary_key()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE t(a TEXT, v TEXT, b INT, PRIMARY KEY(a, b)) STRICT, WITHOUT ROWID; "
+                + "INSERT INTO t VALUES ('x', '007', 3)"
+        );
+
+        Assert.Contains(
+            "'007' to 7 in the row with a='x', b=3,",
+            (await database.ExecuteAsync("ALTER TABLE t ALTER COLUMN v TO v INT")).FirstFailure?.Message,
+            StringComparison.Ordinal
+        );
+        Assert.Null((await database.ExecuteAsync("ALTER TABLE t ALTER COLUMN v TO v ANY")).FirstFailure);
+        Assert.Equal("'007'", await database.RowsAsync("SELECT v FROM t"));
+    }
+
     [Fact]
     public async Task A_transaction_alters_a_table_with_long_values_and_a_temporary_trigger()
     {

@@ -46,7 +46,7 @@ internal sealed partial class EntryExecutor
         try
         {
             session.Temporary.RebuiltTable = NameText.Of(table.Name);
-            failure = Rebuild(NameText.Of(table.Name), definition);
+            failure = Rebuild(NameText.Of(table.Name), alteration.Column, definition);
         }
         finally
         {
@@ -114,7 +114,7 @@ internal sealed partial class EntryExecutor
     }
 
     // Returns the error of the step that failed. The steps also end, without an error, if the entry can't continue.
-    private (int Code, string Message)? Rebuild(string name, byte[] definition)
+    private (int Code, string Message)? Rebuild(string name, string column, byte[] definition)
     {
         var rebuild = new TableRebuild(session.Connection, name, session.Names);
 
@@ -139,6 +139,12 @@ internal sealed partial class EntryExecutor
         if (!rebuild.KeepsKinds)
         {
             return (ResultCode.Error, SqlErrors.AlterColumnChangesKind);
+        }
+
+        // This scan isn't charged: it reads each saved row once, and saving the rows has been charged.
+        if (rebuild.WhyNotConvert(column, definition) is { } loss)
+        {
+            return (ResultCode.Error, loss);
         }
 
         // An observer may overlook the rebuild only if every row keeps its rowid.

@@ -32,7 +32,7 @@ internal sealed class TableRebuild
         (_connection, _table, _literal) = (connection, $"main.{TableShape.Quoted(name)}", TableShape.Literal(name));
         _rowId = TableShape.RowIdOf(connection, name);
         _hadAlias = HasAlias;
-        _columns = Texts($"SELECT name FROM temp.pragma_table_xinfo({_literal}) WHERE hidden=0");
+        _columns = ReadStored("name");
         _kinds = ReadKinds();
 
         // The order of creation determines the order in which triggers fire. SQLite stores a temporary trigger's SQL
@@ -92,8 +92,7 @@ internal sealed class TableRebuild
     private string Columns => string.Join(", ", _columns.Select(TableShape.Quoted));
 
     // The columns have no types, so that they store every value unchanged.
-    private string CopyColumns =>
-        string.Join(", ", _columns.Select(static (_, at) => string.Create(CultureInfo.InvariantCulture, $"c{at}")));
+    private string CopyColumns => string.Join(", ", _columns.Select(static (_, at) => CopyColumn(at)));
 
     // An INTEGER PRIMARY KEY is the only primary key without an index.
     private bool HasAlias =>
@@ -102,6 +101,33 @@ internal sealed class TableRebuild
                 + $"(SELECT 1 FROM temp.pragma_index_list({_literal}) WHERE origin='pk')"
         )
             is not null;
+
+    /// <summary>
+    /// Returns the error for the first saved value that the new table would change irreversibly; null if there is none.
+    /// </summary>
+    /// <param name="column">The altered column.</param>
+    /// <param name="definition">The new table's SQL.</param>
+    internal string? WhyNotConvert(string column, ReadOnlySpan<byte> definition)
+    {
+        // A generated column has no saved values.
+        int at = _columns.FindIndex(each => NameText.Fold(each) == NameText.Fold(column));
+        if (
+            at < 0
+            || LossyConversion.TargetOf(ReadStored("type")[at], IsStrict(definition)) is not { } target
+            || LossyConversion.Find(_connection, Copy, CopyColumn(at), target) is not { } loss
+        )
+        {
+            return null;
+        }
+
+        string name = TableShape.Quoted(_columns[at]);
+        return SqlErrors.AlterColumnLosesData(
+            loss.Before,
+            loss.After,
+            DescribeRow(loss.RowId),
+            $"UPDATE {_table} SET {name}=CAST({name} AS {target}) WHERE {LossyConversion.ConditionOf(name, target)}"
+        );
+    }
 
     /// <summary>Returns the statements that follow <see cref="RestoreRows"/>.</summary>
     /// <param name="definition">The new table's SQL.</param>
@@ -124,6 +150,49 @@ internal sealed class TableRebuild
 
         return statements;
     }
+
+    private static string CopyColumn(int at) => string.Create(CultureInfo.InvariantCulture, $"c{at}");
+
+    // The table's options follow the last parenthesis (https://sqlite.org/lang_createtable.html).
+    private static bool IsStrict(ReadOnlySpan<byte> definition)
+    {
+        var tokens = new SqlTokens(isExact: true);
+        tokens.Read(definition);
+        for (int at = tokens.Count - 1; at >= 0 && tokens[at].Kind != SqlTokenKind.Close; at--)
+        {
+            if (tokens.Is(definition, at, "STRICT"u8))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // Identifies a row of the copy by its rowid, or by its primary key if the table has no rowid.
+    private string DescribeRow(long rowId)
+    {
+        string id = rowId.ToString(CultureInfo.InvariantCulture);
+        if (_rowId is not null)
+        {
+            return $"the row with {_rowId}={id}";
+        }
+
+        List<string> keyPositions = ReadStored("pk");
+        using SqliteStatement row = _connection.Prepare($"SELECT {CopyColumns} FROM {Copy} WHERE rowid={id}");
+        row.StepOrThrow();
+        string[] key =
+        [
+            .. Enumerable
+                .Range(0, _columns.Count)
+                .Where(at => keyPositions[at] is not "0")
+                .Select(at => $"{_columns[at]}={LossyConversion.Show(row, at)}"),
+        ];
+        return key.Length == 0 ? "a row" : $"the row with {string.Join(", ", key)}";
+    }
+
+    private List<string> ReadStored(string attribute) =>
+        Texts($"SELECT {attribute} FROM temp.pragma_table_xinfo({_literal}) WHERE hidden=0");
 
     private List<string> ReadKinds() =>
         Texts($"SELECT (pk>0) || (hidden>0) FROM temp.pragma_table_xinfo({_literal}) ORDER BY cid");

@@ -53,6 +53,10 @@ internal partial class SqlErrors
     internal static string AlterColumnOfOther(string table) =>
         $"ALTER COLUMN requires an ordinary table, but {table} is a view, a virtual table or a table of SQLite";
 
+    internal static string AlterColumnLosesData(string before, string after, string row, string update) =>
+        $"the new type would change {before} to {after} in {row}, which can't be undone. Keep the type, or accept "
+        + $"the loss by converting the values first: {update}";
+
     internal static string AlterColumnFailed(string table, string column, string error, bool isOfRow) =>
         isOfRow
             ? $"can't alter the column {table}.{column}, because existing rows violate the new definition: {error}"
