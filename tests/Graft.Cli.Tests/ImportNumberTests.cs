@@ -55,7 +55,9 @@ public sealed class ImportNumberTests : IDisposable
     [InlineData(';', "1.234|12", "NUMERIC 1.234|12", "is read as 1.234; use --decimal comma")]
     [InlineData(';', "2,5|1.234", "NUMERIC 2.5|1234", "'1.234' on line 3 is read as 1234; use --decimal point")]
     [InlineData(';', "2.5|1,234", "NUMERIC 2.5|1234", "'1,234' on line 3 is read as 1234; use --decimal comma")]
-    [InlineData(';', "192.168.100.200", "TEXT 192.168.100.200", "would change")]
+    [InlineData(';', "192.168.100.200", "TEXT 192.168.100.200", "")]
+    [InlineData(',', "10.100.200.123|192.168.1.1", "TEXT 10.100.200.123|192.168.1.1", "")]
+    [InlineData(';', "1.200.100.100|2.500.000", "TEXT 1.200.100.100|2.500.000", "would change")]
     [InlineData(';', "01.02.2026|1.2.3", "TEXT 01.02.2026|1.2.3", "")]
     public void A_column_is_numeric_or_the_note_names_the_cell(char separator, string cells, string stored, string note)
     {

@@ -66,6 +66,9 @@ internal sealed class ColumnGuess
     /// <summary>Whether all values seen so far are years.</summary>
     internal bool HasYearsOnly { get; private set; } = true;
 
+    /// <summary>Whether all values seen so far are IPv4 addresses, whose points can resemble separators.</summary>
+    internal bool HasAddressesOnly { get; private set; } = true;
+
     /// <summary>The first marker for a missing number, such as N/A.</summary>
     internal FileCell? Marker { get; private set; }
 
@@ -99,6 +102,7 @@ internal sealed class ColumnGuess
         }
 
         HasYearsOnly &= HeaderGuess.IsYear(text);
+        HasAddressesOnly = HasAddressesOnly && NumberText.IsAddress(text);
         _looksNumeric &= number is not null || NumberText.LooksLikeNumber(text);
         _withPoint.Add(cell, number);
         _withComma.Add(

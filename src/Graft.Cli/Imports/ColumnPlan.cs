@@ -157,6 +157,11 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
             return $"{start} {quoted} is a JSON string; use {TypeFlag}=NUMERIC to store numbers";
         }
 
+        if (guess.HasAddressesOnly)
+        {
+            return null;
+        }
+
         if (_stats.Other is { } other)
         {
             bool isPercentage = guess.IsNumeric && other.Text.Contains('%', StringComparison.Ordinal);

@@ -122,6 +122,12 @@ internal static class NumberText
             && (char.IsAsciiDigit(rest[0]) || rest[0] is '.' or ',');
     }
 
+    /// <summary>True for the IPv4 address 10.100.200.123. False for 1.200.000.000 and 10.100.200.300.</summary>
+    internal static bool IsAddress(string text) =>
+        text.AsSpan().Count('.') == 3
+        && System.Net.IPAddress.TryParse(text, out System.Net.IPAddress? address)
+        && address.ToString() == text;
+
     // Returns the significant digits and the decimal exponent, which are equal for 1.50E2 and 150.
     private static (string Digits, long Exponent) DigitsOf(string text)
     {
