@@ -114,9 +114,10 @@ internal sealed class ChangesApi(
         return new ChangeStreamOptions
         {
             // A browser reconnects with the original URL, so the header takes precedence.
-            From = lastEvent?.Position ?? exchange.Parameters.Count("from"),
+            From = lastEvent?.Position
+                ?? (exchange.Parameters.Find("from") is "now" ? null : exchange.Parameters.Count("from")),
             Tables = tables,
-            IncludeRows = exchange.Parameters.Has("rows"),
+            IncludeRows = exchange.Parameters.IsTrue("rows"),
             User = exchange.Caller.AccountName,
             AllowsMissingTables = lastEvent is not null,
         };

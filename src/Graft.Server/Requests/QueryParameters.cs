@@ -64,8 +64,21 @@ internal sealed class QueryParameters
         : DurationMax;
 
     /// <summary>Returns a non-negative count, or null if it is absent.</summary>
+    /// <exception cref="RequestRefusedException">The value isn't a count.</exception>
     internal long? Count(string name) =>
-        _values.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : null;
+        !_values.TryGetValue(name, out string? text) ? null
+        : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long count) ? count
+        : throw new RequestRefusedException($"{name} is not a valid integer");
+
+    /// <summary>Returns a Boolean parameter, which is true without a value and false if it is absent.</summary>
+    /// <exception cref="RequestRefusedException">The value isn't a Boolean.</exception>
+    internal bool IsTrue(string name) =>
+        Find(name)?.ToUpperInvariant() switch
+        {
+            "" or "TRUE" or "1" => true,
+            null or "FALSE" or "0" => false,
+            _ => throw new RequestRefusedException($"{name} must be true or false"),
+        };
 
     private void Check()
     {
@@ -95,12 +108,10 @@ internal sealed class QueryParameters
 
         foreach (string name in Counts)
         {
-            if (
-                _values.TryGetValue(name, out string? text)
-                && !long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _)
-            )
+            // Only the routes of row changes accept from=now. The others reject it when they read the count.
+            if ((name, Find(name)) is not ("from", "now"))
             {
-                throw new RequestRefusedException($"{name} is not a valid integer");
+                _ = Count(name);
             }
         }
 

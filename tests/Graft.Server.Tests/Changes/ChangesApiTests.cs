@@ -34,6 +34,25 @@ public sealed class ChangesApiTests
         Assert.Null(written.Answer.FirstFailure);
     }
 
+    [Theory]
+    [InlineData("rows=false", "insert")]
+    [InlineData("rows=0&from=now", "insert")]
+    [InlineData("rows=true&from=now", "reset")]
+    public async Task The_parameters_accept_false_and_now(string query, string firstItem)
+    {
+        await using SqliteServer server = await StartAsync();
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1); UPDATE t SET v = 2");
+        using Subscriber subscriber = await Subscriber.OpenAsync(server, query);
+
+        await ExecuteAsync(server, "INSERT INTO other VALUES (1)");
+
+        JsonObject item = (await subscriber.NextAsync())!;
+        Assert.Equal(firstItem, (string?)item["op"]);
+        Assert.Equal(firstItem is "insert" ? "other" : null, (string?)item["table"]);
+        Assert.Equal("400", (await server.Client.GetAsync("/api/v1/changes?rows=never"))[..3]);
+        Assert.Equal("400", (await server.Client.GetAsync("/api/v1/log?from=now"))[..3]);
+    }
+
     [Fact]
     public async Task A_copy_and_later_changes_arrive_with_exact_values()
     {
