@@ -435,7 +435,8 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             var effects = new EffectsReplica(_services);
             if (effects.HasState)
             {
-                (_replica, _keepsReplaced) = (effects, true);
+                _replica = effects;
+                _keepsReplaced = true;
                 return effects.Open();
             }
 

@@ -83,6 +83,7 @@ public sealed partial class TestCommandTests
         var start = new ProcessStartInfo("bash", ["-c", Script])
         {
             RedirectStandardOutput = true,
+            UseShellExecute = false,
             WorkingDirectory = Repository.Root,
         };
 

@@ -44,10 +44,15 @@ public sealed class ClusterTests
             {
                 await world.StartThreeAsync();
                 await WriteAsync(at("a"), "CREATE TABLE t(a); INSERT INTO t VALUES (1)");
-                await at("b").SetChangeRetentionAsync(new ChangeRetention(TimeSpan.FromSeconds(20), 1 << 20));
+                await at("b")
+                    .SetChangeRetentionAsync(
+                        new ChangeRetention(TimeSpan.FromSeconds(20), 1 << 20),
+                        default,
+                        CancellationToken.None
+                    );
                 await using IAsyncEnumerator<RowChange> stream = at("c")
-                    .ReadChangesAsync(new ChangeStreamOptions { IncludeRows = true })
-                    .GetAsyncEnumerator();
+                    .ReadChangesAsync(new ChangeStreamOptions { IncludeRows = true }, CancellationToken.None)
+                    .GetAsyncEnumerator(CancellationToken.None);
                 Assert.Equal("Reset; Schema t; Row t 1; Commit", await NextTransactionAsync(stream));
 
                 Task<string> waiting = NextTransactionAsync(stream);

@@ -1,8 +1,12 @@
+using System.Buffers;
+
 namespace Graft.Cli;
 
 /// <summary>The markers that spreadsheets, databases and statistics software write for a missing number.</summary>
 internal static class MissingValue
 {
+    private static readonly SearchValues<char> Punctuation = SearchValues.Create("-\u2013\u2014.\u2026*?:");
+
     private static readonly HashSet<string> Markers = new(StringComparer.OrdinalIgnoreCase)
     {
         "N/A",
@@ -30,5 +34,5 @@ internal static class MissingValue
     /// <summary>Whether a cell is such a word, or only punctuation such as -, .., ? or ***.</summary>
     internal static bool IsMarker(string text) =>
         text.Trim() is { Length: > 0 } trimmed
-        && (Markers.Contains(trimmed) || !trimmed.AsSpan().ContainsAnyExcept("-\u2013\u2014.\u2026*?:"));
+        && (Markers.Contains(trimmed) || !trimmed.AsSpan().ContainsAnyExcept(Punctuation));
 }

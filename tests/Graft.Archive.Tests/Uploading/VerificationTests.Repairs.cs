@@ -180,7 +180,7 @@ public sealed partial class VerificationTests
             for (int second = 0; second < 150; second++)
             {
                 await world.DelayAsync(Seconds(1));
-                hasAlerted |= second < 60 && cluster.Troubles.Any();
+                hasAlerted |= second < 60 && cluster.Troubles.Length > 0;
             }
 
             Assert.True(hasAlerted);

@@ -134,7 +134,7 @@ public sealed class LibsqlApiTests
         await using TestServer server = await TestServer.StartAsync();
         server.Database.Dump = static async target =>
         {
-            await target.WriteAsync("BEGIN TRANSACTION;\n"u8.ToArray());
+            await target.WriteAsync("BEGIN TRANSACTION;\n"u8.ToArray(), CancellationToken.None);
             throw new NotSupportedException("The disk failed.");
         };
 

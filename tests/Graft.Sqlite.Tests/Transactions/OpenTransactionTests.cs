@@ -512,7 +512,7 @@ public sealed class OpenTransactionTests
             static async (world, at) =>
             {
                 await ExecuteAsync(at("a"), $"{Schema}; INSERT INTO parent VALUES (1, 10)");
-                foreach (bool commits in new[] { true, false })
+                foreach (bool commits in (bool[])[true, false])
                 {
                     await using SqlTransaction first = await at("b").BeginAsync();
                     await TextAsync(first, "CREATE TEMP TABLE mine(id INTEGER PRIMARY KEY AUTOINCREMENT, name)");
