@@ -85,12 +85,12 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "The p99 fsync latency of {{ $labels.instance }} exceeds 0.1 s" }
 
-      # The archive metrics exist only on nodes with --archive. Nodes apply a grace period, so this rule needs none.
       - alert: GraftWebhookStuck
         expr: max by (job) (graft_webhooks_stuck) > 0
         labels: { severity: ticket }
-        annotations: { summary: "A webhook has stopped or keeps failing: run graft webhook list" }
+        annotations: { summary: "A webhook has stopped, is lagging or keeps failing: run graft webhook list" }
 
+      # The archive metrics exist only on nodes with --archive. Nodes apply a grace period, so this rule needs none.
       - alert: GraftArchiveFailing
         expr: graft_archive_failing > 0
         labels: { severity: page }

@@ -88,6 +88,34 @@ public sealed class ForeignKeyChecksTests
         Assert.Contains("1 table, 1 row", restored.Out, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_import_of_a_D1_export_rejects_orphaned_rows_and_reports_a_missing_table()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync(Schema);
+
+        TestTerminal clean = await ImportAsync(0, "INSERT INTO book VALUES(1);");
+        TestTerminal orphan = await ImportAsync(7, "INSERT INTO book VALUES(7);");
+        TestTerminal text = await ImportAsync(0, "CREATE TABLE loan(a REFERENCES shop); INSERT INTO loan VALUES(1);");
+        TestTerminal json = await ImportAsync(0, "INSERT INTO loan VALUES(2);", "--json");
+
+        Assert.Empty(clean.Error);
+        Assert.Contains("new violations: 1", orphan.Error, StringComparison.Ordinal);
+        Assert.Contains("table loan references table shop, which does not", text.Error, StringComparison.Ordinal);
+        Assert.Contains("table loan references table shop, which does not", json.Out, StringComparison.Ordinal);
+
+        async Task<TestTerminal> ImportAsync(int code, string sql, params string[] options)
+        {
+            string file = server.PathOf("export.sql");
+            await File.WriteAllTextAsync(
+                file,
+                $"PRAGMA defer_foreign_keys=TRUE;\n{sql}",
+                TestContext.Current.CancellationToken
+            );
+            return await new TestTerminal().ExpectAsync(code, ["import", file, "-c", server.Peer, .. options]);
+        }
+    }
+
     private static async Task<string> DoctorAsync(ArchivedServer server, params string[] options)
     {
         var terminal = new TestTerminal();

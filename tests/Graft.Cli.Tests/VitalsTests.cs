@@ -66,6 +66,26 @@ public sealed class VitalsTests
     }
 
     [Fact]
+    public void Status_and_doctor_report_a_stuck_webhook()
+    {
+        const string Trouble = "hook (lagging): delivery is 300 s behind the writes";
+        NodeVitals leader = Well with { WebhookTrouble = Trouble };
+        var checks = new Checks();
+
+        ChangeChecks.Add(checks, [("ann", new NodeReport(leader, default, default))], "");
+
+        Assert.Equal(
+            $"  FAIL  a webhook is stuck\n          {Trouble}\n          run: graft webhook list\n",
+            checks.ToString()
+        );
+        Assert.Contains(
+            "next: a webhook is stuck",
+            StatusText.ForPeople(new ClusterId(42), View, Vitals(leader, Well), TableFormat.Plain),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
     public void The_status_has_the_transactions_of_all_nodes_if_somebody_uses_them()
     {
         NodeVitals ann = Well with

@@ -9,6 +9,10 @@ internal sealed class Checks
     private const int Width = 78;
     private readonly List<Check> _all = [];
 
+    /// <summary>The text of each warning and failure.</summary>
+    internal IEnumerable<string> Problems =>
+        _all.Where(static check => check.Level != CheckLevel.Ok).Select(static check => check.Text);
+
     internal int Count(CheckLevel level) => _all.Count(check => check.Level == level);
 
     internal void Add(CheckLevel level, string text, string advice = "", string run = "") =>

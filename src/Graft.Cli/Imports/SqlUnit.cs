@@ -25,6 +25,9 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     private const string D1Head = "PRAGMA defer_foreign_keys=TRUE;";
     private const string KeysOff = "PRAGMA foreign_keys=OFF;";
 
+    /// <summary>Whether the file runs with foreign keys off although the file itself doesn't turn them off.</summary>
+    internal bool SkipsForeignKeys => Prefix.Length > 0;
+
     /// <summary>SQL to send before the file's own statements.</summary>
     private string Prefix { get; init; } = "";
 

@@ -285,6 +285,20 @@ internal static class ImportVerb
             return false;
         }
 
+        var keys = new Checks();
+        if (unit.SkipsForeignKeys)
+        {
+            await ForeignKeyChecks.AddAsync(keys, run, connection, run.LongTimeout, cancellation);
+        }
+
+        if (!run.IsJson && keys.Problems.Any())
+        {
+            await run.Terminal.Error.WriteAsync(
+                $"warning: the file ran with foreign keys off; run graft doctor{run.Seeds.CommandSuffix} for advice\n"
+                    + string.Concat(keys.Problems.Select(static problem => $"  {problem}\n"))
+            );
+        }
+
         await run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("Imported", json =>
                 {
@@ -292,6 +306,10 @@ internal static class ImportVerb
                     json.WriteNumber("statements", total);
                     json.WriteNumber("requests", 1);
                     json.WriteNumber("index", index);
+                    if (unit.SkipsForeignKeys)
+                    {
+                        keys.WriteJson(json);
+                    }
                 })
             : run.IsQuiet ? ""
             : $"ran {Words.Count(total, "statement")} from {source.Path} in 1 request\n"

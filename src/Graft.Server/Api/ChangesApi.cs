@@ -175,7 +175,7 @@ internal sealed class ChangesApi(
             isEventStream,
             exchange.Parameters.Find("typing") == "rqlite" ? ValueEncoding.Dialect : ValueEncoding.Lossless,
             options.IncludeRows,
-            lastEvent ?? new ChangeEventId(options.From ?? 0)
+            lastEvent ?? new ChangeEventId(subscription.Start ?? 0)
         );
         var stream = new ChangeStream(subscription, writer, exchange.Response.BodyWriter, TimeProvider.System)
         {

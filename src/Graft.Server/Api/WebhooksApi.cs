@@ -56,6 +56,7 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             ["error"] = status.Error.Length > 0 ? status.Error : null,
             ["failing_since"] = progress.FailingSince is { } since ? ChangeJson.TimeOf(since) : null,
             ["failed_position"] = progress.FailedPosition > 0 ? progress.FailedPosition : null,
+            ["lag_seconds"] = (long)status.Lag.TotalSeconds,
         };
     }
 
@@ -202,14 +203,15 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             );
     }
 
-    // Checks the setting, the tables and the position by reading the first page.
+    // Checks the setting, the tables and the position by reading the first page. Position 0 is never stored,
+    // because a later sender would start at a newer change without noticing the gap.
     private async Task<WebhookProgress> StartAtAsync(RequestContext exchange, ChangeStreamOptions options)
     {
         await using ChangeSubscription subscription = database.Subscribe(options);
         try
         {
             await subscription.NextAsync(TimeSpan.Zero, exchange.Aborted);
-            return new WebhookProgress(options.From ?? subscription.Position ?? 0);
+            return new WebhookProgress(subscription.Start ?? subscription.Position ?? 0);
         }
         catch (ChangeStreamException refused)
         {

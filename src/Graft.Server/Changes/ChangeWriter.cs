@@ -31,7 +31,10 @@ internal sealed class ChangeWriter(bool isEventStream, ValueEncoding typing, boo
     {
         if (isEventStream)
         {
-            Encoding.UTF8.GetBytes($"{EventSourceRetry.RetryField}\n", output);
+            // Each stream starts with an empty ID buffer, which the first blank line copies to the client's last event
+            // ID (https://html.spec.whatwg.org/multipage/server-sent-events.html, section 9.2.6).
+            string id = _position > 0 ? $"id: {new ChangeEventId(_position, _toSkip, _transaction)}\n" : "";
+            Encoding.UTF8.GetBytes($"{EventSourceRetry.RetryField}{id}\n", output);
         }
     }
 

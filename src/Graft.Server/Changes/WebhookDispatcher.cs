@@ -201,7 +201,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
         internal Running(WebhookSender sender, ISqlDatabase database, CancellationToken term)
         {
             (Sender, _cancellation) = (sender, CancellationTokenSource.CreateLinkedTokenSource(term));
-            _task = sender.RunAsync(database, _cancellation.Token);
+            _task = sender.RunAsync(database.Subscribe, _cancellation.Token);
         }
 
         internal WebhookSender Sender { get; }

@@ -22,7 +22,10 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
     internal WebhookProgress Progress => Volatile.Read(ref _progress);
 
     /// <summary>Runs until canceled, or until the webhook can't continue without an administrator.</summary>
-    internal async Task RunAsync(ISqlDatabase database, CancellationToken cancellation)
+    internal async Task RunAsync(
+        Func<ChangeStreamOptions, ChangeSubscription> subscribe,
+        CancellationToken cancellation
+    )
     {
         try
         {
@@ -32,7 +35,7 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
                 Tables = webhook.Tables,
                 AllowsMissingTables = true,
             };
-            await using ChangeSubscription subscription = database.Subscribe(options);
+            await using ChangeSubscription subscription = subscribe(options);
             await SendAllAsync(subscription, cancellation);
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -67,9 +70,13 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
         {
             foreach (RowChange change in await ReadAsync(subscription, cancellation))
             {
-                if (messages.Add(change) is { } message && !await DeliverAsync(message, cancellation))
+                if (messages.Add(change) is { } message)
                 {
-                    return;
+                    Set(Progress with { PendingSince = change.Time });
+                    if (!await DeliverAsync(message, cancellation))
+                    {
+                        return;
+                    }
                 }
 
                 if (change.Kind == RowChangeKind.Commit)
@@ -79,7 +86,13 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
             }
 
             // Advance over other tables' changes, or the retention would overtake a webhook that has missed nothing.
-            Set(Progress with { Position = Math.Max(Progress.Position, subscription.Position ?? 0) });
+            Set(
+                Progress with
+                {
+                    Position = Math.Max(Progress.Position, subscription.Position ?? 0),
+                    PendingSince = subscription.IsCaughtUp ? null : Progress.PendingSince,
+                }
+            );
         }
     }
 
@@ -88,16 +101,37 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
         CancellationToken cancellation
     )
     {
-        try
+        for (bool isRetry = false; ; isRetry = true)
         {
-            return await subscription.NextAsync(Wait, cancellation);
-        }
-        catch (GraftException failure) when (failure is not ChangeStreamException)
-        {
-            await Task.Delay(BackoffMin, time, cancellation);
-            return [];
+            try
+            {
+                // A retry doesn't wait for a change, so the error is cleared as soon as reading works again.
+                IReadOnlyList<RowChange> page = await subscription.NextAsync(isRetry ? default : Wait, cancellation);
+                if (Progress.FailedPosition == 0)
+                {
+                    ClearError();
+                }
+
+                return page;
+            }
+            catch (GraftException failure) when (failure is not ChangeStreamException)
+            {
+                // A single failure is normal during a change of leader or a shutdown.
+                if (isRetry)
+                {
+                    Fail(
+                        $"the leader can't read the row changes: {failure.Message}",
+                        failedPosition: 0,
+                        isFinal: false
+                    );
+                }
+
+                await Task.Delay(BackoffMin, time, cancellation);
+            }
         }
     }
+
+    private void ClearError() => Set(new WebhookProgress(Progress.Position) { PendingSince = Progress.PendingSince });
 
     private async Task<bool> DeliverAsync(WebhookMessage message, CancellationToken cancellation)
     {
@@ -115,7 +149,7 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
             backoff = Min(backoff * 2, BackoffMax);
         }
 
-        Set(new WebhookProgress(Progress.Position));
+        ClearError();
         return true;
     }
 

@@ -5,8 +5,8 @@ namespace Graft.Server;
 
 /// <summary>The state of a webhook as operators see it. Any node can derive it from the replicated data.</summary>
 /// <param name="Webhook">The webhook.</param>
-/// <param name="State"><c>active</c>, <c>failing</c>, <c>paused</c> or <c>stopped</c>.</param>
-/// <param name="Error">Why the webhook is failing or has stopped, or empty.</param>
+/// <param name="State"><c>active</c>, <c>lagging</c>, <c>failing</c>, <c>paused</c> or <c>stopped</c>.</param>
+/// <param name="Error">Why the webhook is lagging, is failing or has stopped, or empty.</param>
 /// <param name="IsStuck">Whether the webhook needs an operator's attention.</param>
 internal sealed record WebhookStatus(Webhook Webhook, string State, string Error, bool IsStuck)
 {
@@ -14,20 +14,49 @@ internal sealed record WebhookStatus(Webhook Webhook, string State, string Error
 
     private static readonly TimeSpan FailingMax = TimeSpan.FromMinutes(5);
 
-    internal static WebhookStatus[] OfAll(SqliteStateMachine? machine, ClusterId cluster, DateTimeOffset now) =>
-        [
-            .. (machine?.Webhooks.Current ?? []).Select(webhook =>
-                Of(webhook, cluster, machine!.ChangeStatistics?.OldestPosition ?? 0, now)
-            ),
-        ];
+    // The replicated progress is saved every five seconds, so a smaller lag may be out of date.
+    private static readonly TimeSpan LagLimitMin = TimeSpan.FromSeconds(15);
 
-    internal static WebhookStatus Of(Webhook webhook, ClusterId cluster, long oldestPosition, DateTimeOffset now)
+    /// <summary>The age of the transaction that is being sent. Zero if there is none.</summary>
+    internal TimeSpan Lag { get; private init; }
+
+    internal static WebhookStatus[] OfAll(SqliteStateMachine? machine, ClusterId cluster, DateTimeOffset now)
+    {
+        ChangeStatistics? retained = machine?.ChangeStatistics;
+        long oldest = retained is { StartsWithReset: false } ? retained.OldestPosition : 0;
+        TimeSpan lagLimit = LagLimit(machine?.ChangeRetention, retained, now);
+        return [.. (machine?.Webhooks.Current ?? []).Select(webhook => Of(webhook, cluster, oldest, now, lagLimit))];
+    }
+
+    /// <summary>Returns half of the time for which changes are retained, from 15 seconds to 5 minutes.</summary>
+    internal static TimeSpan LagLimit(ChangeRetention? retention, ChangeStatistics? retained, DateTimeOffset now)
+    {
+        double ticks = retention?.Age.Ticks ?? long.MaxValue;
+        if (retention is not null && retained is { OldestTime: { } oldest, Bytes: > 0 })
+        {
+            // At the average write rate, the size limit may be reached before the age limit.
+            ticks = Math.Min(ticks, (double)(now - oldest).Ticks * retention.Bytes / retained.Bytes);
+        }
+
+        return TimeSpan.FromTicks((long)Math.Clamp(ticks / 2, LagLimitMin.Ticks, FailingMax.Ticks));
+    }
+
+    internal static WebhookStatus Of(
+        Webhook webhook,
+        ClusterId cluster,
+        long oldestPosition,
+        DateTimeOffset now,
+        TimeSpan? lagLimit = null
+    )
     {
         WebhookProgress progress = webhook.Progress;
 
         // An active webhook's replicated position lags, so only its sender can tell whether it was overtaken.
         bool isOvertaken = progress.Position > 0 && progress.Position < oldestPosition;
-        return progress switch
+        TimeSpan lag =
+            progress is { IsSuspended: false, PendingSince: { } since } && since < now ? now - since : default;
+        bool isLagging = lag >= (lagLimit ?? FailingMax);
+        WebhookStatus status = progress switch
         {
             _ when webhook.Cluster != cluster.Value => new(
                 webhook,
@@ -37,15 +66,22 @@ internal sealed record WebhookStatus(Webhook Webhook, string State, string Error
             ),
             { IsSuspended: true, Error: "" } => new(webhook, "paused", isOvertaken ? Overtaken : "", isOvertaken),
             { IsSuspended: true } => new(webhook, "stopped", progress.Error, true),
+            { Error: "" } when isLagging => new(
+                webhook,
+                "lagging",
+                $"delivery is {(long)lag.TotalSeconds} s behind the writes",
+                true
+            ),
             { Error: "" } => new(webhook, "active", "", false),
-            _ when progress.FailedPosition < oldestPosition => new(
+            { FailedPosition: > 0 } when progress.FailedPosition < oldestPosition => new(
                 webhook,
                 "failing",
                 $"{progress.Error}, and {Overtaken}",
                 true
             ),
-            _ => new(webhook, "failing", progress.Error, now - progress.FailingSince >= FailingMax),
+            _ => new(webhook, "failing", progress.Error, isLagging || now - progress.FailingSince >= FailingMax),
         };
+        return status with { Lag = lag };
     }
 
     /// <summary>Describes the stuck webhooks, without URLs. Empty if there are none.</summary>

@@ -30,7 +30,19 @@ internal sealed class ChangeMeter : IDisposable
                 WebhookStatus
                     .OfAll(machine, node.Cluster, TimeProvider.System.GetUtcNow())
                     .Count(static each => each.IsStuck),
-            description: "Webhooks that have stopped, have lost changes, or have been failing for five minutes."
+            description: "Webhooks that have stopped, have lost changes, are lagging, or have been failing "
+                + "for five minutes."
+        );
+        _meter.CreateObservableGauge(
+            "graft.webhooks.lag",
+            () =>
+                WebhookStatus
+                    .OfAll(machine, node.Cluster, TimeProvider.System.GetUtcNow())
+                    .Select(static each => each.Lag.TotalSeconds)
+                    .DefaultIfEmpty()
+                    .Max(),
+            "s",
+            "The age of the oldest transaction that a webhook is sending."
         );
         _meter.CreateObservableCounter(
             "graft.webhooks.deliveries",

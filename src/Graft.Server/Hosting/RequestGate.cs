@@ -99,7 +99,7 @@ internal sealed class RequestGate : IDisposable
             || Origins.AllowsAny
             || (
                 headers["Sec-Fetch-Mode"] == "navigate"
-                && path != "/dump"
+                && path is not ("/dump" or EventSourceRetry.ChangesPath)
                 && !path.StartsWith("/db", StringComparison.Ordinal)
             )
             ? null

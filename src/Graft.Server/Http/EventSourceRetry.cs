@@ -6,7 +6,8 @@ namespace Graft.Server;
 /// <summary>Reports a temporary failure to a browser's subscription to row changes.</summary>
 /// <remarks>
 /// <c>EventSource</c> gives up for good on any status other than 200, but reconnects when a stream ends
-/// (https://html.spec.whatwg.org/multipage/server-sent-events.html). So a 503 becomes a stream with one event.
+/// (https://html.spec.whatwg.org/multipage/server-sent-events.html). So a 429 or 503 becomes a stream with one
+/// event.
 /// </remarks>
 internal static class EventSourceRetry
 {
@@ -38,6 +39,11 @@ internal static class EventSourceRetry
             ["code"] = "unavailable",
             ["error"] = message,
         };
-        return HttpText.WriteAsync(context, $"{RetryField}event: error\ndata: {data.ToJsonString()}\n\n", ContentType);
+        string retry = context.Response.Headers.RetryAfter is [{ } seconds] ? $"retry: {seconds}000\n" : RetryField;
+
+        // An event without an ID at the start of a stream may clear the client's last event ID.
+        string last = context.Request.Headers["Last-Event-ID"].ToString();
+        string id = last.Length > 0 && last.All(static c => char.IsAsciiDigit(c) || c == '.') ? $"id: {last}\n" : "";
+        return HttpText.WriteAsync(context, $"{retry}{id}event: error\ndata: {data.ToJsonString()}\n\n", ContentType);
     }
 }

@@ -109,7 +109,9 @@ internal static class Failures
         // client to choose from.
         string text = failure is GraftException ? names.In(Text(failure)) : Text(failure);
         return
-            context.Response.StatusCode == StatusCodes.Status503ServiceUnavailable
+            context.Response.StatusCode
+                is StatusCodes.Status503ServiceUnavailable
+                    or StatusCodes.Status429TooManyRequests
             && EventSourceRetry.AppliesTo(context.Request)
             ? EventSourceRetry.RespondAsync(context, text)
             : HttpText.WriteAsync(context, text);

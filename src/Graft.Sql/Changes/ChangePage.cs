@@ -12,6 +12,11 @@ internal sealed class ChangePage
 
     internal List<ChangePart> Parts { get; } = [];
 
+    /// <summary>
+    /// For a read from position 0, the position that selects the same changes, but expires with them. Otherwise 0.
+    /// </summary>
+    internal long Start { get; set; }
+
     /// <summary>The position to read after next, which may lie inside a transaction.</summary>
     internal long Next { get; set; }
 
@@ -63,6 +68,7 @@ internal sealed class ChangePage
             Node = new NodeId(unchecked((ulong)reader.ReadInt64("the id of a node"))),
             CopyId = reader.ReadInt64("the id of a copy"),
             Scope = reader.ReadInt64("the scope of a page"),
+            Start = reader.ReadNumber("a position", 0, long.MaxValue),
         };
         while (reader.Remaining > 0)
         {
@@ -90,6 +96,7 @@ internal sealed class ChangePage
         writer.WriteInt64(unchecked((long)Node.Value));
         writer.WriteInt64(CopyId);
         writer.WriteInt64(Scope);
+        writer.WriteNumber(Start);
         foreach (ChangePart part in Parts)
         {
             writer.WriteNumber(part.Position);

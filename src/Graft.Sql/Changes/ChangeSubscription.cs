@@ -27,7 +27,11 @@ internal sealed class ChangeSubscription : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfNegative(options.From ?? 0, nameof(options));
         (_options, _transport, _next) = (options with { Tables = [.. options.Tables] }, transport, options.From);
         Position = options.From > 0 ? options.From : null;
+        Start = options.From;
     }
+
+    /// <summary>The requested start position. The first page replaces 0 with the position that it stood for.</summary>
+    internal long? Start { get; private set; }
 
     /// <summary>
     /// The position from which a new subscription continues after the transactions that were returned completely. It
@@ -88,6 +92,7 @@ internal sealed class ChangeSubscription : IAsyncDisposable
             return [];
         }
 
+        Start = Start == 0 ? page.Start : Start;
         var changes = new List<RowChange>();
         foreach (ChangePart part in page.Parts)
         {

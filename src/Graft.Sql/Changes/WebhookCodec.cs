@@ -96,6 +96,7 @@ internal static class WebhookCodec
         writer.WriteText(progress.Error);
         writer.WriteNumber(progress.FailingSince?.ToUnixTimeMilliseconds() ?? 0);
         writer.WriteNumber(progress.FailedPosition);
+        writer.WriteNumber(progress.PendingSince?.ToUnixTimeMilliseconds() ?? 0);
     }
 
     private static Webhook ReadWebhook(ref SqlByteReader reader)
@@ -145,6 +146,7 @@ internal static class WebhookCodec
             Error = reader.ReadText("the length of an error"),
             FailingSince = ReadTime(ref reader),
             FailedPosition = reader.ReadNumber("a position", 0, long.MaxValue),
+            PendingSince = ReadTime(ref reader),
         };
 
     private static long ReadRevision(ref SqlByteReader reader) => reader.ReadNumber("a revision", 1, long.MaxValue - 1);

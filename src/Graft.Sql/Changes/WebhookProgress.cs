@@ -15,4 +15,7 @@ internal sealed record WebhookProgress(long Position)
 
     /// <summary>The position of the transaction that the receiver doesn't accept, or zero.</summary>
     internal long FailedPosition { get; init; }
+
+    /// <summary>The commit time of the transaction that is being sent; null if the sender has caught up.</summary>
+    internal DateTimeOffset? PendingSince { get; init; }
 }

@@ -68,7 +68,10 @@ internal static class ChangeReader
                 throw ChangeErrors.Unknown(after, start.Position);
             }
 
-            if (rows.Type(ChangeRow.RecordsColumn) != SqlValueKind.Null)
+            // The oldest row's reset is sent only to a subscriber that starts before that row.
+            bool hasReset = rows.Type(ChangeRow.RecordsColumn) != SqlValueKind.Null;
+            page.Start = after == 0 ? start.Position - (hasReset ? 1 : 0) : 0;
+            if (hasReset)
             {
                 page.Parts.Add(
                     new ChangePart(start.Position, start.Time, true, rows.Bytes(ChangeRow.RecordsColumn).ToArray())

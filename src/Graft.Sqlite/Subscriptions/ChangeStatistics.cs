@@ -14,4 +14,8 @@ internal sealed record ChangeStatistics(
     DateTimeOffset? OldestTime,
     int Waiting,
     int Copies
-);
+)
+{
+    /// <summary>Whether a stream from a position before <see cref="OldestPosition"/> starts with a reset.</summary>
+    internal bool StartsWithReset { get; init; }
+}

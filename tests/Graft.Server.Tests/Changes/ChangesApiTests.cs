@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
 
@@ -104,6 +105,75 @@ public sealed class ChangesApiTests
 
             Assert.Equal(items[i..], await resumed.TakeAsync(items.Count - i));
             Assert.Equal(ids[^1], resumed.LastEventId);
+        }
+    }
+
+    [Fact]
+    public async Task A_browser_resumes_inside_the_oldest_transaction()
+    {
+        await using SqliteServer server = await StartAsync();
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1), (2, 2)");
+        using Subscriber first = await Subscriber.OpenAsync(server, "from=0", Subscriber.Events);
+        await first.TakeAsync(1);
+
+        using Subscriber resumed = await Subscriber.OpenAsync(
+            server,
+            "from=0",
+            Subscriber.Events,
+            ("Last-Event-ID", first.LastEventId)
+        );
+
+        Assert.Equal(await first.TakeAsync(2), await resumed.TakeAsync(2));
+    }
+
+    [Fact]
+    public void A_resumed_stream_starts_with_the_clients_event_id()
+    {
+        var output = new ArrayBufferWriter<byte>();
+
+        new ChangeWriter(isEventStream: true, ValueEncoding.Lossless, includesRows: false, new(10, 3, 11)).WriteStart(
+            output
+        );
+
+        Assert.Equal("retry: 1000\nid: 10.3.11\n\n", Encoding.UTF8.GetString(output.WrittenSpan));
+    }
+
+    [Fact]
+    public async Task A_throttled_browser_retries_after_the_delay_with_its_event_id()
+    {
+        using var body = new MemoryStream();
+        var context = new DefaultHttpContext();
+        (context.Request.Method, context.Request.Path, context.Response.Body) = ("GET", "/api/v1/changes", body);
+        context.Request.Headers.Accept = "text/event-stream";
+        context.Request.Headers["Last-Event-ID"] = "10.3.11";
+        context.Response.Headers.RetryAfter = "5";
+
+        await Failures.RespondAsync(context, new RequestRefusedException(429, "too many logins"), new NodeNameTable());
+        await context.Response.BodyWriter.FlushAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal(200, context.Response.StatusCode);
+        Assert.StartsWith(
+            "retry: 5000\nid: 10.3.11\nevent: error\n",
+            Encoding.UTF8.GetString(body.ToArray()),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task A_witness_refuses_streams_and_webhooks()
+    {
+        await using SqliteServer server = await StartAsync(TestServer.BeCalm);
+        await using SqliteServer witness = await SqliteServer.StartAsync(server, configure: static options =>
+            options.JoinAs = MemberKind.Witness
+        );
+
+        foreach (string path in (string[])["/api/v1/changes", "/api/v1/webhooks"])
+        {
+            Assert.StartsWith(
+                "503 this node is a witness",
+                await witness.Client.GetAsync(path),
+                StringComparison.Ordinal
+            );
         }
     }
 

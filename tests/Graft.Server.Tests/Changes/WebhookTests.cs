@@ -56,7 +56,7 @@ public sealed class WebhookTests
             static () => { }
         );
 
-        await sender.RunAsync(new ReplicatedDatabase(server.Server.Database), TestContext.Current.CancellationToken);
+        await sender.RunAsync(server.Server.Database.Subscribe, TestContext.Current.CancellationToken);
 
         WebhookReceiver.Request first = await receiver.NextAsync();
         for (int retry = 0; retry < 3; retry++)
@@ -68,6 +68,95 @@ public sealed class WebhookTests
         Assert.Equal([1, 2, 90], clock.Waits.Select(static wait => Math.Ceiling(wait.TotalSeconds)));
         Assert.Equal((long)JsonNode.Parse(first.Body)!["data"]!["position"]!, sender.Progress.Position);
         Assert.True(sender.Progress.IsSuspended);
+        Assert.Equal(
+            (DateTimeOffset)JsonNode.Parse((await receiver.NextAsync()).Body)!["timestamp"]!,
+            sender.Progress.PendingSince
+        );
+    }
+
+    [Fact]
+    public async Task A_webhook_from_position_zero_is_not_resumed_across_a_gap()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync(static options => options.WebhookHosts.Add("127.0.0.1"));
+        await server.Client.PostAsync("/api/v1/settings", """{"changes":{"max_bytes":65536}}""");
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
+        receiver.Statuses.Enqueue(410);
+        await server.Client.PostAsync("/api/v1/webhooks", $$"""{"name":"hook","url":"{{receiver.Url}}","from":0}""");
+        Assert.Contains("\"rowid\":1,", (await receiver.NextAsync()).Body, StringComparison.Ordinal);
+        await WaitUntilStoppedAsync(server);
+
+        for (int i = 0; i < 4; i++)
+        {
+            await ExecuteAsync(server, "INSERT INTO t(v) VALUES (zeroblob(25000))");
+        }
+
+        Assert.StartsWith(
+            "409 the changes after position",
+            await server.Client.PostAsync("/api/v1/webhooks/resume?name=hook"),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task A_repeated_read_failure_is_reported_until_a_read_succeeds_and_catching_up_clears_the_lag()
+    {
+        using var client = new WebhookClient([], TimeProvider.System);
+        using var stop = new CancellationTokenSource();
+        var behind = new WebhookProgress(10) { PendingSince = DateTimeOffset.UnixEpoch };
+        var hook = new Webhook("hook", "0", "", [], "") { Cluster = 1, Progress = behind };
+        var sender = new WebhookSender(hook, client, new HastyClock(), static () => { });
+        List<string> errors = [];
+
+        await sender.RunAsync(options => new ChangeSubscription(options, ReadAsync), stop.Token);
+
+        Assert.Equal(["", "", "the leader can't read the row changes: busy", ""], errors);
+        Assert.Equal(new WebhookProgress(10), sender.Progress);
+
+        async ValueTask<ReadOnlyMemory<byte>> ReadAsync(
+            byte[] query,
+            ReadConsistency consistency,
+            TimeSpan wait,
+            CancellationToken cancellation
+        )
+        {
+            Webhook current = hook with { Progress = sender.Progress };
+            errors.Add(WebhookStatus.Of(current, new ClusterId(1), 10, DateTimeOffset.UnixEpoch).Error);
+            await (errors.Count == 4 ? stop.CancelAsync() : Task.CompletedTask);
+            cancellation.ThrowIfCancellationRequested();
+            return errors.Count < 3
+                ? throw new OverloadedException("busy", default)
+                : new ChangePage { Next = 10, IsCaughtUp = true }.Encode();
+        }
+    }
+
+    [Theory]
+    [InlineData(86_400, 1, 299, "active")]
+    [InlineData(86_400, 1, 300, "lagging")]
+    [InlineData(60, 1, 29, "active")]
+    [InlineData(60, 1, 30, "lagging")]
+    [InlineData(86_400, 1_000_000, 49, "active")]
+    [InlineData(86_400, 1_000_000, 50, "lagging")]
+    [InlineData(1, 1, 14, "active")]
+    public void A_slow_webhook_is_stuck_before_the_retention_overtakes_it(int age, long bytes, int lag, string state)
+    {
+        DateTimeOffset now = DateTimeOffset.UnixEpoch.AddDays(1);
+        var progress = new WebhookProgress(10) { PendingSince = now.AddSeconds(-lag) };
+        Webhook stored = WebhookCodec.Parse(
+            WebhookCodec.ToText(new Webhook("hook", "0", "", [], "") { Cluster = 1, Progress = progress })
+        );
+        TimeSpan limit = WebhookStatus.LagLimit(
+            new ChangeRetention(TimeSpan.FromSeconds(age), 1_000_000),
+            new ChangeStatistics(10, 20, bytes, now.AddSeconds(-100), 0, 0),
+            now
+        );
+
+        var status = WebhookStatus.Of(stored, new ClusterId(1), 10, now, limit);
+
+        Assert.Equal(
+            (state, state is "lagging", TimeSpan.FromSeconds(lag)),
+            (status.State, status.IsStuck, status.Lag)
+        );
     }
 
     [Fact]
@@ -77,11 +166,9 @@ public sealed class WebhookTests
         await using SqliteServer server = await StartAsync(static options => options.WebhookHosts.Add("127.0.0.1"));
         string secret = await AddAsync(server, receiver);
         receiver.Statuses.Enqueue(410);
-        Task stopped = server.Server.Database.Machine.Webhooks.Next;
 
         await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
-        using CancellationTokenSource bound = HangLimit.Start();
-        await stopped.WaitAsync(bound.Token);
+        await WaitUntilStoppedAsync(server);
 
         string all = "";
         foreach (
@@ -94,6 +181,7 @@ public sealed class WebhookTests
 
         Assert.Contains("\"state\":\"stopped\",\"stuck\":true", all, StringComparison.Ordinal);
         Assert.Matches(@"\ngraft_webhooks_stuck(\{.*\})? 1\n", all);
+        Assert.Matches(@"\ngraft_webhooks_lag_seconds(\{.*\})? 0\n", all);
         Assert.DoesNotContain(secret["whsec_".Length..], all, StringComparison.Ordinal);
         Assert.DoesNotContain("private", all, StringComparison.Ordinal);
         Assert.DoesNotContain("webhook hook", all, StringComparison.Ordinal);
@@ -184,6 +272,16 @@ public sealed class WebhookTests
         Assert.True(WebhookStatus.Of(failing, new ClusterId(1), 10, start.AddMinutes(5)).IsStuck);
         Assert.True(WebhookStatus.Of(failing, new ClusterId(1), 30, start).IsStuck);
         Assert.Equal("stopped", WebhookStatus.Of(failing, new ClusterId(2), 10, start).State);
+    }
+
+    private static async Task WaitUntilStoppedAsync(SqliteServer server)
+    {
+        using CancellationTokenSource bound = HangLimit.Start();
+        WebhookStore store = server.Server.Database.Machine.Webhooks;
+        for (Task next = store.Next; !store.Current[0].Progress.IsSuspended; next = store.Next)
+        {
+            await next.WaitAsync(bound.Token);
+        }
     }
 
     private static async Task<string> AddAsync(SqliteServer server, WebhookReceiver receiver) =>

@@ -280,6 +280,7 @@ public sealed class GraftServerTests
     [InlineData(HttpStatusCode.Forbidden, "/db/query?q=SELECT+x", "cross-site", "navigate")]
     [InlineData(HttpStatusCode.Forbidden, "/db/query?q=SELECT+x", "same-site", "no-cors")]
     [InlineData(HttpStatusCode.Forbidden, "/status", "cross-site", "no-cors")]
+    [InlineData(HttpStatusCode.Forbidden, "/api/v1/changes", "cross-site", "navigate")]
     [InlineData(HttpStatusCode.OK, "/status", "cross-site", "navigate")]
     [InlineData(HttpStatusCode.OK, "/db/query?q=SELECT+x", "same-origin", "cors")]
     [InlineData(HttpStatusCode.OK, "/db/query?q=SELECT+x", "none", "navigate")]
