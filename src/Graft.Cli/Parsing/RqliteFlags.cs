@@ -21,7 +21,7 @@ internal static class RqliteFlags
     internal static readonly OrderedDictionary<string, string> All = new(StringComparer.Ordinal)
     {
         ["extensions-path"] = "none; extensions aren't loaded, because all nodes must run the same code",
-        ["cdc-config"] = "GET /api/v1/events?log, an event stream that clients subscribe to",
+        ["cdc-config"] = "graft configuration set changes=on, then graft changes or graft webhook add",
         ["otlp-endpoint"] = "--otlp URL, such as http://localhost:4318",
         ["otlp-interval"] = "none; metrics are exported every minute",
         ["otlp-insecure"] = "--otlp http://…",
