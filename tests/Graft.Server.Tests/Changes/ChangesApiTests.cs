@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -329,7 +330,10 @@ public sealed class ChangesApiTests
         );
         var clock = new HastyClock();
         var writer = new ChangeWriter(isEventStream: false, ValueEncoding.Lossless, includesRows: false, default);
-        var stream = new ChangeStream(subscription, writer, new System.IO.Pipelines.Pipe().Writer, clock);
+
+        // An accepted piece would restart the timeout in real time, so the pipe must block the first one.
+        var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
+        var stream = new ChangeStream(subscription, writer, pipe.Writer, clock);
 
         bool hasEndedCleanly = await stream.RunAsync(
             await subscription.NextAsync(default, TestContext.Current.CancellationToken),
