@@ -17,6 +17,7 @@ internal static class KnownRefusals
         "isn't allowed because all nodes must run the same code",
         "isn't allowed because it can't be interrupted",
         "isn't allowed in a write because its last digits",
+        "can't be written because its definition calls ",
         "the request is too expensive",
         "the result would exceed ",
         "the query has more than ",
