@@ -503,6 +503,7 @@ public sealed class AccountTests
     }
 
     [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task The_schema_is_copied_without_the_pages_in_it_which_differ_between_nodes()
     {
         await using TestDatabase database = await OpenAsync("read:t");
@@ -520,6 +521,20 @@ public sealed class AccountTests
             ).FirstFailure
         );
         Assert.Equal("0", await database.RowsAsync("SELECT count(rootpage) FROM listed"));
+    }
+
+    [Fact]
+    [Trait(TestReplication.Trait, TestReplication.Effects)]
+    public async Task The_schema_is_copied_with_its_root_pages_when_all_nodes_have_the_same_pages()
+    {
+        await using TestDatabase database = await OpenAsync("read:t");
+
+        Assert.Null((await database.ExecuteAsync("INSERT INTO listed SELECT * FROM sqlite_master")).FirstFailure);
+
+        Assert.Equal(
+            await database.RowsAsync("SELECT rootpage FROM sqlite_master WHERE name = 't'"),
+            await database.RowsAsync("SELECT rootpage FROM listed WHERE name = 't'")
+        );
     }
 
     private static async Task<byte[]> BackupAsync(TestDatabase database)

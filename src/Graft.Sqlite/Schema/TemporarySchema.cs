@@ -114,7 +114,7 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
         if (writesOnlyTemporary)
         {
             tokens.Read(sql);
-            if (VectorIndexSql.ColumnList(sql, tokens) >= 0 || IsMaintenance(sql, tokens))
+            if (IsMaintenance(sql, tokens))
             {
                 return;
             }
@@ -157,7 +157,10 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
 
     // These statements name a table without using its rows.
     private static bool IsMaintenance(ReadOnlySpan<byte> sql, SqlTokens tokens) =>
-        tokens.Is(sql, 0, "ALTER"u8) || tokens.Is(sql, 0, "ANALYZE"u8) || tokens.Is(sql, 0, "REINDEX"u8);
+        tokens.Is(sql, 0, "ALTER"u8)
+        || tokens.Is(sql, 0, "ANALYZE"u8)
+        || tokens.Is(sql, 0, "REINDEX"u8)
+        || (tokens.Is(sql, 0, "CREATE"u8) && tokens.Is(sql, tokens.Is(sql, 1, "UNIQUE"u8) ? 2 : 1, "INDEX"u8));
 
     // Returns the table that a statement writes, and whether the statement adds rows.
     private static (string? Name, bool Fills) FindTarget(ReadOnlySpan<byte> sql, SqlTokens tokens)
