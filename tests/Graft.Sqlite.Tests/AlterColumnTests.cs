@@ -137,6 +137,7 @@ public sealed class AlterColumnTests
     [InlineData("TEXT", "'12345678901234567890123'", "NUMERIC", "'12345678901234567890123' to 1.23456789012345")]
     [InlineData("TEXT", "'0.12345678901234567890123'", "REAL", "'0.12345678901234567890123' to 0.123456789012345")]
     [InlineData("TEXT", "'9007199254740993'", "DOUBLE", "'9007199254740993' to 9007199254740992")]
+    [InlineData("TEXT", "'1234567890123456800.0'", "INTEGER", "'1234567890123456800.0' to 1")]
     [InlineData("TEXT", "'1e999'", "REAL", "'1e999' to Infinity")]
     [InlineData("TEXT", "'1e-999'", "REAL", "'1e-999' to 0")]
     [InlineData("", "'007'", "ANY", "'007' to 7")]
@@ -244,6 +245,45 @@ public sealed class AlterColumnTests
         Assert.Null((await database.ExecuteAsync($"{temporary}; ALTER TABLE t ALTER COLUMN a TO a TEXT")).FirstFailure);
 
         Assert.Equal("'1'", await database.RowsAsync("SELECT a FROM t"));
+    }
+
+    [Fact]
+    public async Task A_null_key_does_not_become_a_new_rowid()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE t(id INT PRIMARY KEY, v); INSERT INTO t VALUES (7, 'a'), (NULL, 'b')"
+        );
+
+        SqlAnswer answer = await database.ExecuteAsync("ALTER TABLE t ALTER COLUMN id TO id INTEGER PRIMARY KEY");
+
+        Assert.Contains("is NULL in the row with", answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Equal("7\nNULL", await database.RowsAsync("SELECT id FROM t ORDER BY v"));
+    }
+
+    [Fact]
+    public async Task Removing_a_deferred_key_removes_its_violation()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p DEFERRABLE INITIALLY DEFERRED, q)"
+        );
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database);
+
+        transaction.Execute("INSERT INTO c VALUES (1, 1); ALTER TABLE c ALTER COLUMN q TO q INT");
+        Assert.Equal(ResultCode.ConstraintForeignKey, transaction.Run.WhyNotCommit()?.Code);
+        transaction.Execute("ALTER TABLE c ALTER COLUMN p TO p INT");
+
+        Assert.Equal("", await transaction.CommitAsync());
+        Assert.Equal("1", await database.RowsAsync("SELECT p FROM c"));
+    }
+
+    [Fact]
+    public async Task A_unique_constraint_that_is_not_repeated_is_removed()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE t(a TEXT UNIQUE); ALTER TABLE t ALTER COLUMN a TO a TEXT NOT NULL"
+        );
+
+        Assert.Null((await database.ExecuteAsync("INSERT INTO t VALUES ('x'), ('x')")).FirstFailure);
     }
 
     [Fact]

@@ -203,11 +203,33 @@ public sealed class TemporaryObjectTests
 
         transaction.Execute("CREATE TEMP TABLE author(id INTEGER PRIMARY KEY, other, third)");
         Assert.Equal("changed 1 last 1", transaction.Execute("INSERT INTO author VALUES (NULL, 'a', 'b')"));
-        Assert.False(transaction.Run.NeedsCommit);
-        transaction.Execute("INSERT INTO main.author(name) SELECT other FROM author");
+        Assert.False(transaction.Run.HasWritten);
+        transaction.Execute("INSERT INTO main.author(name) SELECT other FROM author; DROP TABLE author");
 
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Equal($"{Authors}\n3|'a'", await database.RowsAsync("SELECT * FROM author"));
+    }
+
+    [Theory]
+    [InlineData("CREATE TEMP TABLE Book(a)", "DROP TABLE book")]
+    [InlineData("CREATE TEMP VIEW book AS SELECT 1", "DROP VIEW book")]
+    [InlineData("CREATE TEMP TABLE x(a); ALTER TABLE x RENAME TO book", "DROP TABLE book")]
+    public async Task A_temporary_object_cannot_expire_while_it_hides_a_stored_one(string sql, string drop)
+    {
+        await using TestDatabase database = await OpenAsync();
+        string error = SqlErrors.TemporaryHidesStored("book");
+
+        Assert.StartsWith(error, (await database.ExecuteAsync(sql)).Refusal?.Message, StringComparison.Ordinal);
+        Assert.NotNull((await database.ExecuteAsync($"{sql}; SELECT nosuch")).Refusal);
+        Assert.Null((await database.ExecuteAsync($"{sql}; {drop}")).FirstFailure);
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database);
+        transaction.Execute(sql);
+        Assert.True(transaction.Run.NeedsCommit);
+        Assert.Equal(error, transaction.Run.WhyNotCommit()?.Message);
+        transaction.Execute(drop);
+        Assert.False(transaction.Run.NeedsCommit);
+
+        Assert.Equal("1", await database.RowsAsync("SELECT * FROM book"));
     }
 
     [Fact]

@@ -37,6 +37,10 @@ public sealed class VectorIndexTests : IDisposable
                 CREATE VIEW v AS SELECT id FROM vector_top_k('i', '[0,1]', 1);
                 """
         );
+        string manyTerms = string.Join(
+            " AND ",
+            Enumerable.Range(0, 16).Select(static n => FormattableString.Invariant($"id>-{n}"))
+        );
         (string Sql, string Rows)[] cases =
         [
             (Nearest, "'1,2,3,5'"),
@@ -46,6 +50,8 @@ public sealed class VectorIndexTests : IDisposable
             ("SELECT rowid, id FROM vector_top_k('w', vector64('[0,2]'), 5)", "0|'b'\n1|'a'"),
             ("SELECT * FROM vector_top_k('i', '[0,1]', 0)", ""),
             ("SELECT * FROM v", "3"),
+            ("SELECT id FROM vector_top_k('i', '[0,1]', 2) WHERE k=2", "3\n2"),
+            ($"SELECT id FROM vector_top_k('i', '[0,1]', 1) WHERE {manyTerms}", "3"),
             ("SELECT t.id, n.id FROM vector_top_k('l 2', t.e, 1) AS n, t WHERE t.id<3 ORDER BY 1", "1|1\n2|2"),
             ("SELECT count(n.id) FROM t LEFT JOIN vector_top_k('i', '[0,1]', 2) AS n ON n.id=t.id", "2"),
         ];
@@ -269,6 +275,44 @@ public sealed class VectorIndexTests : IDisposable
             "'i'\n't'\n't2'\n't2_shadow'\n't_shadow'",
             await database.RowsAsync("SELECT name FROM sqlite_master ORDER BY 1")
         );
+    }
+
+    [Fact]
+    public async Task An_index_on_a_hidden_table_has_the_type_of_the_stored_column()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE t(e F32_BLOB(3)); CREATE TEMP TABLE t(e F32_BLOB(2)); "
+                + "CREATE INDEX main.i ON t(libsql_vector_idx(e)); DROP TABLE temp.t"
+        );
+
+        Assert.Equal("changed 1 last 1", await WriteAsync(database, "INSERT INTO t VALUES (vector32('[1,2,3]'))"));
+    }
+
+    [Theory]
+    [InlineData(
+        "CREATE INDEX i ON t(e) WHERE 0",
+        "'CREATE INDEX i ON t(libsql_vector_idx(e)) WHERE vector_extract(e) NOTNULL' WHERE name='i'",
+        "unknown function"
+    )]
+    [InlineData(
+        "INSERT INTO t(v) VALUES (1)",
+        "replace(sql, 'INTEGER', 'TEXT')",
+        "(NUMERIC value in t.v), as after libSQL's ALTER COLUMN"
+    )]
+    public void A_libsql_file_that_cannot_be_converted_is_reported(string sql, string schema, string error)
+    {
+        string original = MakePlain(
+            $"CREATE TABLE t(e F32_BLOB(2), v INTEGER); {sql}; PRAGMA writable_schema=ON; "
+                + $"UPDATE sqlite_master SET sql={schema}"
+        );
+        string made = Path.Combine(_directory, "made.db");
+        using (DatabaseFile file = DatabaseFile.Open(original))
+        {
+            file.CopyTo(made);
+        }
+
+        using DatabaseFile copy = DatabaseFile.Open(made);
+        Assert.Contains(error, copy.FindRefusal(), StringComparison.Ordinal);
     }
 
     private static async Task<TestDatabase> OpenAsync(string schema)

@@ -123,6 +123,7 @@ internal sealed partial class EntryExecutor
         if (session.EnforcesForeignKeys && !_foreignKeys.IsOff)
         {
             checkedTables = rebuild.KeyTables;
+            _foreignKeys.IsCountStale |= session.HasOpenForeignKeys();
             _foreignKeys.SuspendForStatement();
         }
 

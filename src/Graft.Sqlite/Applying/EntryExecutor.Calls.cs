@@ -334,9 +334,9 @@ internal sealed partial class EntryExecutor
         {
             Fail(ResultCode.ConstraintForeignKey, broken);
         }
-        else if (session.Temporary.UnusedCopy is { } table)
+        else if (WhyNotDiscardTemporary is { } reason)
         {
-            Fail(ResultCode.Error, SqlErrors.UnusedTemporaryCopy(table));
+            Fail(ResultCode.Error, reason);
         }
         else if (CanContinue())
         {

@@ -6,8 +6,23 @@ namespace Graft.Sqlite;
 /// </content>
 internal sealed partial class EntryExecutor
 {
-    /// <summary>Whether a temporary table holds a copy of rows that no statement has used.</summary>
-    internal bool HasUnusedCopy => session.Temporary.UnusedCopy is not null;
+    /// <summary>Why discarding the temporary objects now could lose rows; null if that is safe.</summary>
+    /// <remarks>
+    /// SQLite resolves a name in the temporary schema first and then in the main one (sqlite3FindTable in build.c), so
+    /// a later statement that is meant for a discarded table would use the stored table that it hid.
+    /// </remarks>
+    internal string? WhyNotDiscardTemporary =>
+        session.Temporary.UnusedCopy is { } table ? SqlErrors.UnusedTemporaryCopy(table)
+        : FindHiddenRelation() is { } name ? SqlErrors.TemporaryHidesStored(name)
+        : null;
+
+    private string? FindHiddenRelation() =>
+        session.Temporary.Objects.Count == 0
+            ? null
+            : session
+                .Names.Objects.Where(static each => each.IsRelation)
+                .Select(static each => each.FoldedName)
+                .FirstOrDefault(session.Temporary.Has);
 
     private static bool WritesOnlyTemporary(StatementTraits traits) =>
         (traits & (StatementTraits.WritesTemporary | StatementTraits.WritesMain)) == StatementTraits.WritesTemporary;
@@ -23,14 +38,14 @@ internal sealed partial class EntryExecutor
 
         if (session.Temporary.Failure is var (code, error))
         {
-            if (_traits.HasFlag(StatementTraits.WritesMain) || HasUnusedCopy)
+            if (_traits.HasFlag(StatementTraits.WritesMain) || WhyNotDiscardTemporary is not null)
             {
                 Refuse(code, SqlErrors.FailedWithTemporary(error));
             }
         }
-        else if (session.Temporary.UnusedCopy is { } table)
+        else if (WhyNotDiscardTemporary is { } reason)
         {
-            Refuse(ResultCode.Error, session.Errors.NotApplied(SqlErrors.UnusedTemporaryCopy(table)));
+            Refuse(ResultCode.Error, session.Errors.NotApplied(reason));
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed record LossyConversion(long RowId, string Before, string After)
         );
         while (rows.StepOrThrow())
         {
-            if (rows.Type(1) != SqlValueKind.Text || !KeepsDigits(rows.Bytes(1), rows.Value(2)))
+            if (rows.Type(1) != SqlValueKind.Text || !KeepsDigits(rows.Bytes(1), rows.Value(2), target))
             {
                 return new LossyConversion(rows.Integer(0), Show(rows, 1), Show(rows, 2));
             }
@@ -85,7 +85,7 @@ internal sealed record LossyConversion(long RowId, string Before, string After)
 
     // Whitespace, trailing zeros of a fraction and scientific notation are formatting. In contrast, 007, +49 and 12E3
     // are usually identifiers.
-    private static bool KeepsDigits(ReadOnlySpan<byte> written, SqlValue number)
+    private static bool KeepsDigits(ReadOnlySpan<byte> written, SqlValue number, string target)
     {
         if (written.Length > NumberBytesMax || (number.Kind == SqlValueKind.Real && !double.IsFinite(number.Real)))
         {
@@ -104,6 +104,16 @@ internal sealed record LossyConversion(long RowId, string Before, string After)
         if (number.Kind == SqlValueKind.Integer)
         {
             return Matches(number.Integer.ToString(CultureInfo.InvariantCulture));
+        }
+
+        // Unlike CAST, numeric affinity stores such a REAL as an integer (sqlite3VdbeIntegerAffinity in vdbemem.c).
+        if (
+            target is not "REAL"
+            && Math.Abs(number.Real) is >= 1L << 53 and < long.MaxValue
+            && !text.AsSpan().ContainsAny('e', 'E')
+        )
+        {
+            return Matches(((long)number.Real).ToString(CultureInfo.InvariantCulture));
         }
 
         // A REAL may have been printed with more digits than necessary, such as 0.10000000000000001 for 0.1.

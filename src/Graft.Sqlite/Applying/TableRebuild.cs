@@ -111,6 +111,17 @@ internal sealed class TableRebuild
     {
         // A generated column has no saved values.
         int at = _columns.FindIndex(each => NameText.Fold(each) == NameText.Fold(column));
+
+        // SQLite replaces a NULL in an INTEGER PRIMARY KEY with a new rowid, even if the column is NOT NULL.
+        if (
+            at >= 0
+            && ChangesRowIds
+            && _connection.Scalar($"SELECT rowid FROM {Copy} WHERE {CopyColumn(at)} IS NULL") is { } id
+        )
+        {
+            return SqlErrors.AlterColumnNullKey(DescribeRow(long.Parse(id, CultureInfo.InvariantCulture)));
+        }
+
         if (
             at < 0
             || LossyConversion.TargetOf(ReadStored("type")[at], IsStrict(definition)) is not { } target

@@ -37,7 +37,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal bool HasWritten => _executor.HasWritten;
 
     /// <summary>Whether a commit has something to apply or to reject.</summary>
-    internal bool NeedsCommit => HasWritten || _executor.HasUnusedCopy;
+    internal bool NeedsCommit => HasWritten || _executor.WhyNotDiscardTemporary is not null;
 
     /// <summary>The total steps of all calls.</summary>
     internal long StepsTaken => _executor.StepsTaken;

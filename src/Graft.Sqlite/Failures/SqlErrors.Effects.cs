@@ -35,6 +35,10 @@ internal partial class SqlErrors
         $"the rows copied into the temporary table {table} would be lost unused, because {TemporaryLifetime}; "
         + "send the statements that use the table in the same request or transaction, or drop the table";
 
+    internal static string TemporaryHidesStored(string name) =>
+        $"later statements would use the stored table or view {name} instead of the temporary one, because "
+        + $"{TemporaryLifetime}; drop the temporary one in the same request or transaction, or choose another name";
+
     internal static string FailedWithTemporary(string error) =>
         $"{error}. The whole request was rolled back, because rows in its temporary tables could have been lost. "
         + "Nothing was applied";
@@ -56,6 +60,9 @@ internal partial class SqlErrors
     internal static string AlterColumnLosesData(string before, string after, string row, string update) =>
         $"the new type would change {before} to {after} in {row}, which can't be undone. Keep the type, or accept "
         + $"the loss by converting the values first: {update}";
+
+    internal static string AlterColumnNullKey(string row) =>
+        $"an INTEGER PRIMARY KEY can't be NULL, but is NULL in {row}; give that row a key first";
 
     internal static string AlterColumnFailed(string table, string column, string error, bool isOfRow) =>
         isOfRow

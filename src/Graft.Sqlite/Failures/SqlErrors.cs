@@ -361,7 +361,12 @@ internal partial class SqlErrors
     internal virtual string UnreadableDatabase(string error) =>
         $"the database is corrupt or requires a newer SQLite version: {error}";
 
-    internal virtual string CorruptDatabase(string fault) => $"the database is corrupt: {fault}";
+    internal virtual string CorruptDatabase(string fault) =>
+        fault.StartsWith("NUMERIC value in ", StringComparison.Ordinal)
+        || fault.StartsWith("TEXT value in ", StringComparison.Ordinal)
+            ? $"a column contains values of another type ({fault}), as after libSQL's ALTER COLUMN; dump the database "
+                + "as SQL and load the dump, which converts the values to the column's type, for example '007' to 7"
+            : $"the database is corrupt: {fault}";
 
     internal virtual string WrongEncoding(string encoding) =>
         $"the database must be encoded as UTF-8, but is {encoding}; dump it as SQL and load the dump";

@@ -26,12 +26,14 @@ internal static class LibsqlIndexes
             byte[]? translated = VectorIndexSql.Translate(database, index.Sql);
             if (translated is not null)
             {
-                database.Execute($"DROP INDEX main.{TableShape.Quoted(name)}");
+                // After an error, closing the connection restores the index, which a later check then reports.
+                database.Execute($"SAVEPOINT convert; DROP INDEX main.{TableShape.Quoted(name)}");
 
                 // SQLite ignores any text after the first statement of a schema row (sqlite3InitCallback in
                 // prepare.c), so a file can hide more statements there.
                 using SqliteStatement create = database.Prepare(NameText.Of(translated));
                 create.Run();
+                database.Execute("RELEASE convert");
                 hasChanged = true;
             }
 

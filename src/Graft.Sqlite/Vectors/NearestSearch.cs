@@ -17,6 +17,7 @@ internal sealed unsafe class NearestSearch(VectorSearch vectors) : IDisposable
     private SqliteStatement? _scan;
     private int _position;
     private long _skipped;
+    private (byte[] Index, byte[] Vector, bool IsText, long Count) _arguments;
 
     // The arguments whose whole result is in the buffer. The inner loop of a join repeats a search for each outer row.
     private (byte[] Index, byte[] Vector, long Count)? _buffered;
@@ -47,6 +48,9 @@ internal sealed unsafe class NearestSearch(VectorSearch vectors) : IDisposable
         ReadOnlySpan<byte> name = vectors.BytesOf(values[0], VectorSearch.TextValue);
         VectorBlob vector = vectors.Read(values[1]);
         long limit = LimitOf(values[2]);
+        int type = _library.ValueType(values[1]);
+        byte[] argument = vectors.BytesOf(values[1], type).ToArray();
+        _arguments = (name.ToArray(), argument, type == VectorSearch.TextValue, limit);
         (_position, _skipped) = (0, 0);
         if (
             _buffered is { } buffered
@@ -116,6 +120,23 @@ internal sealed unsafe class NearestSearch(VectorSearch vectors) : IDisposable
                 break;
             case SqlValueKind.Text or SqlValueKind.Blob:
                 vectors.Return(context, key.Bytes.Span, key.Kind == SqlValueKind.Text);
+                break;
+        }
+    }
+
+    /// <summary>Sets an argument as the result of its hidden column, which SQLite may compare again.</summary>
+    internal void ReturnArgument(nint context, int column)
+    {
+        switch (column)
+        {
+            case 0:
+                vectors.Return(context, _arguments.Index, isText: true);
+                break;
+            case 1:
+                vectors.Return(context, _arguments.Vector, _arguments.IsText);
+                break;
+            default:
+                _library.ResultInt64(context, _arguments.Count);
                 break;
         }
     }

@@ -263,6 +263,10 @@ internal static unsafe class NearestTable
             {
                 SearchOf(cursor).ReturnKey(context);
             }
+            else
+            {
+                SearchOf(cursor).ReturnArgument(context, column);
+            }
 
             return ResultCode.Ok;
         }

@@ -85,16 +85,23 @@ internal sealed record VectorIndex(string Table, string Column, VectorColumn Typ
             return rowId;
         }
 
-        return ColumnsOf(connection, table).FindAll(static column => column.IsKey) is [var key]
+        return ColumnsOf(connection, "main.", table).FindAll(static column => column.IsKey) is [var key]
             ? TableShape.Quoted(key.Name)
             : throw VectorErrors.Of("vector index: the table needs a rowid, or a primary key with a single column");
     }
 
     /// <summary>Returns a table's columns with their declared types; empty if the table doesn't exist.</summary>
-    internal static List<(string Name, string Type, bool IsKey)> ColumnsOf(SqliteConnection connection, string table)
+    /// <param name="connection">The connection.</param>
+    /// <param name="schema">The schema's name and a dot; empty to search the temporary schema first.</param>
+    /// <param name="table">The table's name.</param>
+    internal static List<(string Name, string Type, bool IsKey)> ColumnsOf(
+        SqliteConnection connection,
+        string schema,
+        string table
+    )
     {
         var columns = new List<(string, string, bool)>();
-        using SqliteStatement read = connection.Prepare($"PRAGMA table_xinfo({TableShape.Quoted(table)})");
+        using SqliteStatement read = connection.Prepare($"PRAGMA {schema}table_xinfo({TableShape.Quoted(table)})");
         while (read.StepOrThrow())
         {
             columns.Add((NameText.Of(read.Bytes(1)), NameText.Of(read.Bytes(2)), read.Integer(5) > 0));

@@ -52,7 +52,10 @@ internal static class VectorIndexSql
         }
 
         string table = NameOf(sql, tokens[list - 1]);
-        VectorColumn type = TypeOf(connection, table, NameOf(sql, tokens[call + 2]));
+
+        // The tokens before the list are: [schema .] index ON table
+        string schema = tokens.Is(sql, list - 4, "."u8) ? $"{TextOf(sql, tokens, list - 5, list - 5)}." : "";
+        VectorColumn type = TypeOf(connection, schema, table, NameOf(sql, tokens[call + 2]));
         bool isEuclidean = false;
         for (int at = call + 4; at < end; at += 2)
         {
@@ -174,10 +177,10 @@ internal static class VectorIndexSql
             : name;
     }
 
-    private static VectorColumn TypeOf(SqliteConnection connection, string table, string column)
+    private static VectorColumn TypeOf(SqliteConnection connection, string schema, string table, string column)
     {
         string declared = VectorIndex
-            .ColumnsOf(connection, table)
+            .ColumnsOf(connection, schema, table)
             .Find(each => NameText.Fold(each.Name) == NameText.Fold(column))
             .Type
             ?? throw VectorErrors.Of($"vector index: the table {table} has no column named {column}");

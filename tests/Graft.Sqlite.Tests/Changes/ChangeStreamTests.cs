@@ -58,7 +58,7 @@ public sealed class ChangeStreamTests
         await database.WriteAsync("DELETE FROM t WHERE a IS NULL");
         await database.WriteAsync("ALTER TABLE t ALTER COLUMN a TO a TEXT; UPDATE t SET a=2");
         await database.WriteAsync(
-            "CREATE TEMP TABLE u(x, y); INSERT INTO u VALUES (3, 4); INSERT INTO main.u SELECT y FROM u"
+            "CREATE TEMP TABLE u(x, y); INSERT INTO u VALUES (3, 4); INSERT INTO main.u SELECT y FROM u; DROP TABLE u"
         );
 
         Assert.Equal(
