@@ -110,6 +110,9 @@ internal enum StatementTraits : long
     /// <summary>Creates a temporary object, or was rejected while trying to.</summary>
     CreatesTemporary = 1L << 42,
 
+    /// <summary>The statement drops a table or an index.</summary>
+    DropsTree = 1L << 43,
+
     /// <summary>Any setting that applies to the rest of the request.</summary>
     Switch =
         SuspendsForeignKeys

@@ -293,7 +293,9 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
         RecordVirtual(table);
 
         // Under statement replication, a root page depends on how our internal rows are interleaved with the user's.
-        return OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming && !ReplicatesEffects
+        // A drop reads root pages only for auto_vacuum (destroyRootPage in build.c), and costs the same in both modes.
+        bool hidesPages = !ReplicatesEffects || Traits.HasFlag(StatementTraits.DropsTree);
+        return hidesPages && OwnNames.IsSchema(table) && OwnNames.Is(column, "rootpage"u8) && !IsVacuuming
             ? AuthorizerResult.Ignore
             : AuthorizerResult.Allow;
     }
@@ -500,6 +502,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     )
     {
         Traits |= StatementTraits.ChangesSchema;
+        Traits |= action is AuthorizerAction.DropTable or AuthorizerAction.DropIndex ? StatementTraits.DropsTree : 0;
         switch (action)
         {
             case AuthorizerAction.CreateTempIndex
