@@ -56,8 +56,20 @@ internal sealed class EffectsRequests(EffectsStart start, Func<SeededRandom, Rea
         {
             < 4 => Request(Table, Change(random), Change(random)),
             < 7 => RolledBack(random, Change(random)),
-            _ => draw(random),
+            _ => DrawForBothModes(random),
         };
+    }
+
+    // The results are compared with those of statement replication, which has no temporary tables. The input layer
+    // compares temporary tables with plain SQLite's.
+    private ReadOnlyMemory<byte> DrawForBothModes(SeededRandom random)
+    {
+        ReadOnlyMemory<byte> command;
+        do
+        {
+            command = draw(random);
+        } while (command.Span.IndexOf("CREATE TEMP "u8) >= 0);
+        return command;
     }
 
     private static byte[] RolledBack(SeededRandom random, string change) =>
