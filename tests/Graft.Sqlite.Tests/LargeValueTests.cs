@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Swarm;
 
 namespace Graft.Sqlite.Tests;
 
@@ -143,6 +144,29 @@ public sealed class LargeValueTests
 
         string count = await database.RowsAsync("SELECT count(*) FROM f WHERE a LIKE '%common%'");
         Assert.Equal(count, await database.RowsAsync("SELECT count(*) FROM f WHERE f MATCH 'common'"));
+    }
+
+    /// <summary>The simulator checks integrity under every rule set, so its schema must avoid the lost block.</summary>
+    [Theory]
+    [InlineData(1, false, "'malformed inverted index for FTS4 table main.g'")]
+    [InlineData(1, true, "'ok'")]
+    [InlineData(3, false, "'ok'")]
+    [InlineData(4, false, "'ok'")]
+    public async Task A_trigger_corrupts_only_a_large_index_under_old_rules(int number, bool isSmall, string verdict)
+    {
+        SqlRules rules = SqlRules.All[number - 1];
+        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        await database.ExecuteAsync(isSmall ? ScriptDraws.SchemaWithSmallFts4 : ScriptDraws.Schema);
+
+        // The index writes its buffered terms when REINDEX starts, under that statement's value limit.
+        SqlAnswer answer = await database.ExecuteAsync(
+            "BEGIN; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 600) "
+                + "INSERT INTO c(x, y) SELECT 'two two', 'two two' FROM n; REINDEX; COMMIT"
+        );
+
+        Assert.Null(answer.FirstFailure);
+        Assert.Equal(isSmall ? "200" : "600", await database.RowsAsync("SELECT count(*) FROM g"));
+        Assert.Equal(verdict, await database.RowsAsync("PRAGMA integrity_check"));
     }
 
     [Fact]

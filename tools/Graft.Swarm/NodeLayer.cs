@@ -26,7 +26,7 @@ internal sealed class NodeLayer(
     // Every fifth seed with effects replication has subscribers to row changes.
     private const int SubscribersEach = 5;
 
-    // From here on, even seeds upgrade from the previous SQL rule set. Lower seeds still replay their recorded runs.
+    // From here on, even seeds upgrade from the previous SQL rule set, and the other seeds from set 1.
     private const ulong PreviousRulesFrom = 10_000;
 
     private readonly SortedDictionary<string, long> _faults = new(StringComparer.Ordinal);
@@ -76,9 +76,10 @@ internal sealed class NodeLayer(
             !usesEffects ? EffectsStart.Never
             : seed / StartsEach % 2 == 0 ? EffectsStart.AtCreation
             : EffectsStart.UnderLoad;
+        bool upgradesFromPrevious = seed >= PreviousRulesFrom && seed % 2 == 0;
         return seed % TransactionsEach == 0
             ? SqliteSubject.Make(new OpenTransactions(), effects)
-            : SqliteSubject.Make(upgradesFromPrevious: seed >= PreviousRulesFrom && seed % 2 == 0, effects);
+            : SqliteSubject.Make(upgradesFromPrevious, effects, limitsFts4: !upgradesFromPrevious);
     }
 
     internal override void PrintSums(long seeds, double seconds)

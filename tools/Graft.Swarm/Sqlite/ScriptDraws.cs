@@ -6,7 +6,10 @@ namespace Graft.Swarm;
 
 /// <summary>Generates request scripts from a seed, with typical, invalid and unusual SQL.</summary>
 /// <param name="random">The random source. The same seed generates the same script.</param>
-internal sealed class ScriptDraws(SeededRandom random)
+/// <param name="limitsFts4">
+/// Whether requests create no FTS4 tables, which triggers could fill. Use with <see cref="SchemaWithSmallFts4"/>.
+/// </param>
+internal sealed class ScriptDraws(SeededRandom random, bool limitsFts4 = false)
 {
     private static readonly string[] Tables = ["a", "b", "c", "k", "w", "s"];
     private static readonly string[] Conflicts =
@@ -23,8 +26,8 @@ internal sealed class ScriptDraws(SeededRandom random)
     ];
     private static readonly string[] Words = ["one", "two", "three", "four", "five", "six"];
 
-    /// <summary>The tables, views and triggers that most requests use.</summary>
-    internal const string Schema =
+    // Ends inside the last trigger, whose final statement varies.
+    private const string SchemaStart =
         "CREATE TABLE a(id INTEGER PRIMARY KEY, x DEFAULT (random()), y TEXT DEFAULT CURRENT_TIMESTAMP, z UNIQUE);"
         + " CREATE TABLE b(id INTEGER PRIMARY KEY AUTOINCREMENT, x, y REFERENCES a(id) DEFERRABLE INITIALLY "
         + "DEFERRED, z AS (typeof(x)));"
@@ -46,8 +49,18 @@ internal sealed class ScriptDraws(SeededRandom random)
         + "INSERT INTO b(x, y) VALUES (last_insert_rowid(), new.id); END;"
         + " CREATE VIRTUAL TABLE f USING fts5(x, y); CREATE VIRTUAL TABLE g USING fts4(x, y); "
         + "CREATE VIRTUAL TABLE h USING rtree(id, x, y);"
-        + " CREATE TRIGGER t5 AFTER INSERT ON c BEGIN INSERT INTO f(x, y) VALUES (new.x, new.y); "
-        + "INSERT INTO g(x, y) VALUES (new.y, new.x); END";
+        + " CREATE TRIGGER t5 AFTER INSERT ON c BEGIN INSERT INTO f(x, y) VALUES (new.x, new.y); ";
+
+    /// <summary>The tables, views and triggers that most requests use.</summary>
+    internal const string Schema = SchemaStart + "INSERT INTO g(x, y) VALUES (new.y, new.x); END";
+
+    /// <summary>Like <see cref="Schema"/>, but the trigger adds at most 200 rows to the FTS4 table.</summary>
+    /// <remarks>
+    /// FTS4 stores all occurrences of a term in one block. Rule sets 1 and 2 lose a block that exceeds the value limit,
+    /// initially 4 KiB, and are frozen with that defect. The trigger's condition reads the new rowid in the FTS5 table.
+    /// </remarks>
+    internal const string SchemaWithSmallFts4 =
+        SchemaStart + "INSERT INTO g(x, y) SELECT new.y, new.x WHERE last_insert_rowid() <= 200; END";
 
     internal SqlRequest[] Script()
     {
@@ -223,7 +236,8 @@ internal sealed class ScriptDraws(SeededRandom random)
                 + $"UPDATE s SET y=random() WHERE id=changes(); INSERT{Pick(Conflicts)} INTO "
                 + $"{Pick("s", "d0", "c")}(x) VALUES ({Small()}); END",
             11 => $"DROP TRIGGER IF EXISTS tr{n}",
-            _ => $"CREATE VIRTUAL TABLE IF NOT EXISTS d{n} USING {Pick("fts5(x, y, z)", "fts4(x, y, z)")}",
+            _ => $"CREATE VIRTUAL TABLE IF NOT EXISTS d{n} USING "
+                + $"{Pick("fts5", limitsFts4 ? "fts5" : "fts4")}(x, y, z)",
         };
     }
 

@@ -10,7 +10,8 @@ namespace Graft.Swarm;
 /// <param name="upgradesFromPrevious">
 /// Whether the cluster changes to the newest SQL rules from the previous set, instead of from the first one.
 /// </param>
-internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
+/// <param name="limitsFts4">Whether FTS4 indexes stay small (<see cref="ScriptDraws.SchemaWithSmallFts4"/>).</param>
+internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool limitsFts4 = false)
 {
     private const int PieceBytes = 7_000;
     private const long UploadSeconds = 60;
@@ -57,8 +58,10 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
     private int _drawn;
 
     /// <summary>The command that creates the tables that most requests use.</summary>
-    internal static ReadOnlyMemory<byte> Schema { get; } =
-        SqlWire.Encode(new SqlRequest([new SqlStatement(ScriptDraws.Schema)]));
+    internal ReadOnlyMemory<byte> Schema =>
+        SqlWire.Encode(
+            new SqlRequest([new SqlStatement(limitsFts4 ? ScriptDraws.SchemaWithSmallFts4 : ScriptDraws.Schema)])
+        );
 
     /// <summary>Generates a command: a random request, a chunk of a database upload, or an engine change.</summary>
     internal ReadOnlyMemory<byte> Draw(SeededRandom random)
@@ -92,7 +95,7 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false)
         byte[] drawn;
         do
         {
-            drawn = SqlWire.Encode(new ScriptDraws(random).Request() with { User = DrawUser(random) });
+            drawn = SqlWire.Encode(new ScriptDraws(random, limitsFts4).Request() with { User = DrawUser(random) });
         } while (drawn.Length > MachineSimulation.CommandBytesMax);
         return drawn;
     }

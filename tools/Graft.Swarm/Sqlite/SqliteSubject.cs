@@ -27,8 +27,15 @@ internal static class SqliteSubject
     ];
 
     /// <summary>Creates the subject for one simulation, with requests of all kinds.</summary>
-    internal static Subject Make(bool upgradesFromPrevious = false, EffectsStart effects = EffectsStart.Never) =>
-        Make(effects, new SqliteRequests(upgradesFromPrevious).Draw, DrawQuery, [SqliteRequests.Schema]);
+    internal static Subject Make(
+        bool upgradesFromPrevious = false,
+        EffectsStart effects = EffectsStart.Never,
+        bool limitsFts4 = false
+    )
+    {
+        var requests = new SqliteRequests(upgradesFromPrevious, limitsFts4);
+        return Make(effects, requests.Draw, DrawQuery, [requests.Schema]);
+    }
 
     /// <summary>Creates the subject for one simulation whose clients use interactive transactions.</summary>
     internal static Subject Make(OpenTransactions transactions, EffectsStart effects = EffectsStart.Never) =>
